@@ -34,9 +34,9 @@ use std::time::Duration;
     max_term_width = 110,
     disable_help_subcommand = true,
     after_help = "Examples:
-  trial course                                          list the stories (built-in scenarios), and five to start with
+  trial course                                          list the built-in scenarios, and five to start with
   trial course \"rolling restart\"                        find the stories that answer a question
-  trial run truncation/high-watermark                   print a story, and check its verdicts (expected results)
+  trial run truncation/high-watermark                   print a story, and check its verdicts
   trial view truncation/high-watermark                  write the story as an interactive HTML page
   trial disk truncation/high-watermark --at 6s          list the files of each broker at some time
   trial follow truncation/high-watermark m2             trace one record from its send to its loss
@@ -52,8 +52,8 @@ use std::time::Duration;
   trial new my-scenario --incident rolling-restart      create a scenario file from a template
   trial report my-scenario.json --upgrade-to 4.4        show what incidents and an upgrade cost your clients
   trial help verbs                                      list the steps that a scenario can contain
-  trial explore --era 2.8.0 --profile elections         search for bugs in a release with random trials
-  trial museum                                          list the Kafka bugs that random trials find
+  trial explore --era 2.8.0 --profile elections         search for bugs in a release with trials
+  trial museum                                          list the Kafka bugs that trials find
 
 Every command that takes a FILE also takes the name of a built-in story. A file on disk with that name takes \
 precedence.
@@ -86,9 +86,9 @@ pub enum When {
 /// The commands of `trial`.
 #[derive(Subcommand, Debug)]
 pub enum Command {
-    /// List the built-in example scenarios (stories) by chapter, or find those that answer a question.
+    /// List the built-in scenarios by chapter, or find those that answer a question.
     Course(Course),
-    /// Run scenarios: print what happens in one release, and check the expected results (verdicts).
+    /// Run scenarios: print what happens in one release, and check the verdicts.
     Run(Run),
     /// Serve a simulated cluster to real Kafka clients, with faults on demand and a verdict at the end.
     Serve(Box<Serve>),
@@ -116,9 +116,9 @@ pub enum Command {
     Explore(Explore),
     /// Combine the results of a `trial explore` run that was split across several machines.
     Sum(Sum),
-    /// Rerun a failing trial (random test run) that `trial explore` found, and print the events before the failure.
+    /// Rerun a failing trial that `trial explore` found, and print the events before the failure.
     Replay(Replay),
-    /// Show the bug catalogue: the Kafka bugs that trials (random test runs) find, and failures without a known cause.
+    /// Show the bug catalogue: the Kafka bugs that trials find, and failures without a known cause.
     Museum(Museum),
     /// Print the JSON Schema of scenario files, which editors use for completion and validation.
     #[command(after_help = "Example:
@@ -156,15 +156,15 @@ A scenario file refers to the schema by a relative path in its first line: `\"$s
   trial run truncation/high-watermark --seeds 0..1000 --format json
   trial run scenarios
 
-With one file, `run` prints the events of the scenario in one Kafka release. It then checks the expected result \
-(verdict) that the file lists for each release.
+With one file, `run` prints the events of the scenario in one Kafka release. It then checks the verdict \
+that the file lists for each release.
 
 --era selects the release whose events are printed. The default is the release in the file's `story_release` key \
 (older name: `told`). Without that key, it is the newest release in which the scenario fails, or the newest \
 release if the scenario never fails.
 
-There is no expected result if the file lists none for the release, or if you use --rule or --set. The exit code \
-is then 1 if a correctness property is violated.")]
+There is no verdict to check if the file lists none for the release, or if you use --rule or --set. The exit code \
+is then 1 if a property is violated.")]
 pub struct Run {
     /// Scenario files, directories of them, or names of built-in scenarios (see `trial course`).
     #[arg(required = true, value_name = "FILE")]
@@ -176,7 +176,7 @@ pub struct Run {
     /// events of one run.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
+    /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The Kafka settings to override.
@@ -230,7 +230,7 @@ pub enum Format {
   trial eras 2.8.0..3.9.2                 what an upgrade would fix, and what it would make worse
   trial eras 2.5..3.9 log/recovery-skips-epoch-zero    how an upgrade changes the result of one scenario
 
-A scenario file lists expected results for some Kafka releases, in its `verdicts` section. Unless you give a range \
+A scenario file lists verdicts for some Kafka releases. Unless you give a range \
 of releases, `eras` runs only those releases. Releases with the same result share a row, such as `2.7.2 – 4.4.0`. \
 Such a row says nothing about releases that the file does not list. To run one of those, use `trial run FILE --era \
 RELEASE`.")]
@@ -239,8 +239,7 @@ pub struct Eras {
     /// upgrade would change, give a range of releases first: `2.8.0..3.9.2`.
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// List how Kafka's behaviour changed in each release. Each behaviour that depends on the release is called a rule.
-    /// With RULE, list only the rules whose names contain that text.
+    /// List the rules that changed in each release. With RULE, list only the rules whose names contain that text.
     #[arg(long, conflicts_with = "files", value_name = "RULE", num_args = 0..=1, default_missing_value = "")]
     pub list: Option<String>,
     /// In the report on an upgrade between two Kafka releases, also list changes that rarely matter.
@@ -265,13 +264,13 @@ pub struct Eras {
 
 `sweep` runs the scenario with each value of the setting, and prints a table with a row for each value. With \
 several --set options, there is a row for each combination of values. The first columns count the records that \
-were lost, failed, or got no response. The verdict column names the violated correctness properties. The columns \
+were lost, failed, or got no response. The verdict column names the violated properties. The columns \
 are explained below the table.
 With --seeds, the table shows the median, maximum and minimum over all seeds. The number in brackets is the seed \
 that gave the worst result.
 Exit codes: 0 the table is complete (even if it shows violations), 2 bad input.")]
 pub struct Sweep {
-    /// A scenario file, or the name of a built-in example scenario.
+    /// A scenario file, or the name of a built-in scenario.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// A Kafka setting and the values to compare. By default the setting is changed on every topic, broker or client
@@ -284,7 +283,7 @@ pub struct Sweep {
     /// Run the scenario with each value of the setting and with every seed from A up to, but not including, B.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
+    /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The output format.
@@ -324,7 +323,7 @@ To shrink a failure that `trial explore` found, give its file or the arguments o
   trial shrink era=2.8.0 profile=elections seed=4711
 
 After shrinking, Trial runs the scenario in every Kafka release. Where the result changes from one release to the \
-next, both results are saved as expected results in the output file (`verdicts`). A result is omitted if too few \
+next, both results are saved as verdicts in the output file. A result is omitted if too few \
 random seeds reproduce it. Your --rule options are also saved in the file.
 
 For a session file of `trial serve --record`, `shrink` writes a smaller session to NAME-shrunk.session. It also writes \
@@ -357,7 +356,7 @@ pub struct Failing {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
+    /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The failure to shrink or explain. Give the name of a violated property, or one of these causes of a data loss
@@ -379,9 +378,9 @@ pub struct Failing {
 `why` explains a failure in three parts:
 1. It prints the events that led to the failure.
 2. It tests which single changes prevent the failure. Each test removes one step of the scenario, or uses one \
-behaviour (rule) of a later Kafka release.
+rule of a later Kafka release.
 3. It estimates when the failure became likely. From several points in time, it continues the run with other \
-random seeds, and counts how many of these runs (futures) fail. Look for a sharp rise in that count.
+random seeds, and counts how many of these runs fail. Look for a sharp rise in that count.
 Exit codes: 0 the failure is explained, 2 bad input, such as a scenario that does not fail.")]
 pub struct Why {
     /// The failing scenario, and the failure to explain.
@@ -425,7 +424,7 @@ pub struct Compare {
     pub show: bool,
 }
 
-/// Search for bugs with trials: runs of randomly generated scenarios.
+/// Search for bugs with trials.
 #[derive(Args, Debug)]
 #[command(after_help = explore_help())]
 pub struct Explore {
@@ -436,29 +435,28 @@ pub struct Explore {
     /// The kinds of faults to inject. The profiles are listed below.
     #[arg(long, default_value = Profile::default().name())]
     pub profile: String,
-    /// The number of random scenarios (trials) to run. The default is 1000, unless --for is given.
+    /// The number of trials to run. The default is 1000, unless --for is given.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
     /// How long to keep running trials: `90s`, `10m`, `2h`. If --trials is also given, the command stops at whichever
     /// limit is reached first.
     #[arg(long = "for", value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub during: Option<Duration>,
-    /// The random seed of the first trial (random test run). Each further trial uses the next seed.
+    /// The random seed of the first trial. Each further trial uses the next seed.
     #[arg(long, default_value_t = FIRST_SEED, allow_negative_numbers = true, value_parser = seed)]
     pub seed: u64,
-    /// Split the trials (random test runs) into N parts, and run only part K. The result goes into the --found
-    /// directory; `trial sum` combines the results of all parts. With `auto/N`, K is the job index from a Kubernetes
-    /// Indexed Job, a Slurm array or GNU parallel. --trials is the total for all parts; --for is the time limit of each
-    /// part.
+    /// Split the trials into N parts, and run only part K. The result goes into the --found directory; `trial sum`
+    /// combines the results of all parts. With `auto/N`, K is the job index from a Kubernetes Indexed Job, a Slurm
+    /// array or GNU parallel. --trials is the total for all parts; --for is the time limit of each part.
     #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = part, conflicts_with = "twice")]
     pub part: Option<Part>,
-    /// The number of trials (random test runs) to run in parallel.
+    /// The number of trials to run in parallel.
     #[command(flatten)]
     pub workers: Workers,
-    /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
+    /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Count a trial (random test run) as failing only if it violates this property. May be given several times.
+    /// Count a trial as failing only if it violates this property. May be given several times.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
     /// Use the cluster, the applications and the traffic of this scenario file. By default the cluster is random.
@@ -467,11 +465,11 @@ pub struct Explore {
     /// The Kafka settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Also print a coverage report: which events, faults, partition changes and release-dependent Kafka behaviours
-    /// occurred in the random test runs, and which never did.
+    /// Also print a coverage report: which events, faults, partition changes and rules occurred in the trials, and
+    /// which never did.
     #[arg(long)]
     pub coverage: bool,
-    /// The directory for the scenario files of failing trials (random test runs).
+    /// The directory for the scenario files of failing trials.
     #[arg(long, value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
     /// Choose each fault from the current state of the cluster, and explore rarely reached states further. A failure is
@@ -482,17 +480,15 @@ pub struct Explore {
     /// searches and other parts have saved there.
     #[arg(long, value_name = "DIRECTORY", requires = "guided")]
     pub corpus: Option<PathBuf>,
-    /// Run every trial (random test run) twice and compare the hashes of the two runs. This checks determinism only,
-    /// and writes no files.
+    /// Run every trial twice and compare the hashes of the two runs. This checks determinism only, and writes no files.
     #[arg(long, conflicts_with = "found")]
     pub twice: bool,
-    /// The output format: text or JSON. JSON output has one object for each failing trial (random test run), and one
-    /// for the summary.
+    /// The output format: text or JSON. JSON output has one object for each failing trial, and one for the summary.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
 
-/// Rerun a failing trial (random test run) that `trial explore` found, or a session of `trial serve`.
+/// Rerun a failing trial that `trial explore` found, or a session of `trial serve`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial replay era=2.8.0 profile=elections seed=4711
@@ -502,23 +498,23 @@ pub struct Explore {
 
 `replay` repeats a failing run that `trial explore` found. Give it the `trial replay era=…` line that `explore` \
 printed, or the scenario file that it wrote (`found/2.8.0-elections-4711.json`). Both give the same run.
-From a line, Trial generates the random scenario again. The scenario is the same on every machine, but another \
+From a line, Trial generates the plan again. The plan is the same on every machine, but another \
 version of Trial may generate a different one. A file lists the steps that ran, so nothing has to be generated.
 
 `replay` expects the run to fail if the line has a `plan=` or `fails=` argument, or if the file lists a violation \
-as its expected result. If the failure does not occur, `replay` reports that, and looks for other random seeds \
+in its verdict. If the failure does not occur, `replay` reports that, and looks for other random seeds \
 with which the scenario still fails.
 
 A session file, which `trial serve --record` writes, is repeated without its clients. The exit code is 1 if its \
 verdict is not ok, or if the replay does not have the recorded hash.
 Exit codes: 0 no property is violated, 1 a property is violated or an expected failure is not reproduced, 2 bad \
-input, such as a line for which this version of Trial generates a different scenario.")]
+input, such as a line for which this version of Trial generates a different plan.")]
 pub struct Replay {
     /// A scenario file, a session file, or the arguments of a `trial replay` command that `trial explore` printed.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
-    /// Run the same generated scenario with a different random seed. Changing the `seed=` argument instead would
-    /// generate a different scenario.
+    /// Run the same plan with a different random seed. Changing the `seed=` argument instead would generate a different
+    /// plan.
     #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
     pub seed: Option<u64>,
     /// Print the run's events up to this event number. By default the output ends at the first property violation.
@@ -527,8 +523,8 @@ pub struct Replay {
     /// Print only the last N lines of the run's events.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
     pub last: Option<usize>,
-    /// Stop printing events at the first violation of this correctness property. May be given several times. Not needed
-    /// with a command line copied from `trial explore`, which already names the property.
+    /// Stop printing events at the first violation of this property. May be given several times. Not needed with a
+    /// command line copied from `trial explore`, which already names the property.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
     /// How much detail to print about the run's events.
@@ -556,45 +552,42 @@ pub struct Replay {
   trial museum --planted --trials 2000               check that trials find deliberately added bugs
   trial museum --trials 100 --anew                   replace stale counts, even those from more trials
 
-The catalogue lists Kafka bugs, and how many trials (random test runs) found each one. With --trials, `museum` \
+The catalogue lists Kafka bugs, and how many trials found each one. With --trials, `museum` \
 runs more trials. It searches for each bug in the newest Kafka release that has the bug, with all fault profiles \
 and nine ranges of seeds. A trial that fails because of several bugs counts for each of them. Ctrl-C ends the \
 search and saves the counts.
 
 The counts are stored in a file, and later searches add to them. Counts are stale if they come from a version of \
-Trial that generates different scenarios. A search replaces stale counts if it runs at least as many trials, or if \
+Trial that generates different plans. A search replaces stale counts if it runs at least as many trials, or if \
 you give --anew.
 Exit codes: 0 every failing trial has a known cause, 1 a failure has no known cause or (with --planted) a \
 deliberately added bug is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
 pub struct Museum {
-    /// The file that stores the bug catalogue's results: how many trials (random test runs) were run, and what they
-    /// found. The default is `museum.json`, or the built-in counts if that file does not exist.
+    /// The file that stores the bug catalogue's results: how many trials were run, and what they found. The default is
+    /// `museum.json`, or the built-in counts if that file does not exist.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// Run N more trials (random test runs) for each Kafka release. The trials use all fault profiles (sets of faults
-    /// to inject) and several ranges of random seeds.
+    /// Run N more trials for each Kafka release. The trials use all fault profiles and several ranges of random seeds.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// Replace outdated results, even if they cover more trials (random test runs) than this command runs. Results are
-    /// outdated (stale) if they come from a version of Trial that generates different scenarios.
+    /// Replace stale results, even if they cover more trials than this command runs. Results are stale if they come
+    /// from a version of Trial that generates different plans.
     #[arg(long, requires = "trials")]
     pub anew: bool,
-    /// Run trials (random test runs) only for this release, or for the newest release that behaves the same. May be
-    /// given several times.
+    /// Run trials only for this release, or for the newest release that behaves the same. May be given several times.
     #[arg(long, value_name = "RELEASE", conflicts_with = "planted")]
     pub era: Vec<String>,
-    /// Run trials (random test runs) only for this category of bugs.
+    /// Run trials only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
     pub wing: Option<Wing>,
-    /// Test the bug search itself: deliberately add bugs to the simulated Kafka, and check that at most --trials random
-    /// test runs find each one. A bug is added to the newest Kafka release that is tested for its category (see
-    /// --wing).
+    /// Test the bug search itself: deliberately add bugs to the simulated Kafka, and check that at most --trials trials
+    /// find each one. A bug is added to the newest Kafka release that is tested for its category (see --wing).
     #[arg(long)]
     pub planted: bool,
-    /// For each catalogued bug without a minimal scenario, spend up to this time on shrinking a failing random run.
+    /// For each catalogued bug without a minimal scenario, spend up to this time on shrinking a failing trial.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub shrink: Option<Duration>,
-    /// The number of trials (random test runs) to run in parallel.
+    /// The number of trials to run in parallel.
     #[command(flatten)]
     pub workers: Workers,
     /// The output format.
@@ -630,15 +623,15 @@ const EXPLORE_HELP: &str = "Examples:
   trial explore --era 3.0.0 --trials 3000 --twice
   trial explore --trials 1000000 --part 3/100 --found million
 
-A trial is one random test run. From a seed, Trial generates a scenario: a cluster, settings, a workload and \
-faults. It runs the scenario and checks all correctness properties. Then the faults stop, and the cluster must \
+For each trial, Trial generates a plan from a seed: a cluster, settings, a workload and \
+faults. It runs the plan and checks all properties. Then the faults stop, and the cluster must \
 recover. Ctrl-C ends the search and prints the summary.
 
 Each failing trial prints a `trial replay ...` command that repeats it. Some failing trials are also saved as \
 scenario files: the first few and the shortest, for each set of violated properties. No file is overwritten.
 
 Trial puts each failure in one of three classes:
-- A later Kafka release changed the behaviour (rule) that causes it. With the later behaviour, the same run does \
+- A later Kafka release changed the rule that causes it. With the later rule, the same run does \
 not fail.
 - It is a known flaw: a Kafka bug that no such change prevents. Some known flaws do not occur with KRaft, and \
 others are still in the newest release.

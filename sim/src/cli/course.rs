@@ -1,4 +1,4 @@
-//! `trial course`: lists the built-in example scenarios (stories) by chapter, or finds those that answer a question.
+//! `trial course`: lists the built-in scenarios by chapter, or finds those that answer a question.
 
 use super::Outcome;
 use super::args::Format;
@@ -11,7 +11,7 @@ use crate::scenarios::problem::Problem;
 use clap::Args;
 use std::path::Path;
 
-/// List or search the built-in example scenarios (stories).
+/// List or search the built-in scenarios.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial course                              list the main scenarios by chapter, and five to start with

@@ -2,7 +2,7 @@
 //!
 //! - The result of one scenario in each release that its file lists.
 //! - A table of the results of many scenarios.
-//! - The changes in behaviour from release to release.
+//! - The changes of the rules from release to release.
 
 use super::args::{Eras, Format};
 use super::out::Out;
@@ -27,8 +27,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
         let flaws: Vec<_> =
             KNOWN.iter().filter(|known| !rule.is_empty() && known.name.contains(rule)).collect();
         if !is_rule && flaws.is_empty() {
-            let problem =
-                Problem::new(format!("there is no Kafka behaviour (rule) with `{rule}` in its name"));
+            let problem = Problem::new(format!("there is no rule with `{rule}` in its name"));
             let names = rule_names().chain(KNOWN.iter().map(|known| known.name));
             return Err(problem.near_or_list(rule, names));
         }
@@ -95,8 +94,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let mut total = Outcome::AsExpected;
     for result in &results {
-        // If the user overrode a Kafka setting with `--set`, the expected results (`verdicts`) in the scenario file do
-        // not apply.
+        // If the user overrode a Kafka setting with `--set`, the verdicts in the scenario file do not apply.
         let demanded = ready.verdict(&result.era).filter(|_| ready.set.is_empty());
         let is = outcome(demanded, result);
         total = total.max(is);
@@ -157,8 +155,7 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
                 None => Cell::Came(result.verdict.clone()),
             };
             let demanded = ready.verdict(&result.era);
-            // If the user overrode a Kafka setting with `--set`, the expected results (`verdicts`) in the scenario file
-            // do not apply.
+            // If the user overrode a Kafka setting with `--set`, the verdicts in the scenario file do not apply.
             let is = if ready.set.is_empty() { outcome(demanded, &result) } else { Outcome::AsExpected };
             Ok((cell, is))
         },
@@ -190,9 +187,9 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
     Ok(if differing.is_empty() { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Formats the output of `trial eras --list`: the Kafka behaviours that changed in each release, with the old value,
-/// the new value, and the KIP or KAFKA number. Lists only behaviours with a name that contains `wanted`. If a behaviour
-/// has a second, more descriptive name, that name follows in parentheses.
+/// Formats the output of `trial eras --list`: the rules that changed in each release, with the old value, the new
+/// value, and the KIP or KAFKA number. Lists only rules with a name that contains `wanted`. If a rule has a second,
+/// more descriptive name, that name follows in parentheses.
 fn rule_changes(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(
@@ -211,19 +208,19 @@ fn rule_changes(wanted: &str) -> String {
             if old == Some(*value) || !is_wanted {
                 continue;
             }
-            let behaviour = plain.map_or_else(|| (*rule).to_owned(), |plain| format!("{rule} ({plain})"));
+            let name = plain.map_or_else(|| (*rule).to_owned(), |plain| format!("{rule} ({plain})"));
             let info = &rules[index];
             let known = info.values.iter().find(|known| known.name == *value);
             let known = known.expect("a release rule's value is in its list of values");
             let about = known.about.trim();
             let about = match old {
                 None => {
-                    lines.push(format!("  {behaviour}: {value}"));
+                    lines.push(format!("  {name}: {value}"));
                     format!("{} {about}", info.about)
                 }
                 Some(old_value) => {
                     let kip_or_issue = &known.source;
-                    lines.push(format!("  {behaviour}: {old_value} → {value}  ({kip_or_issue})"));
+                    lines.push(format!("  {name}: {old_value} → {value}  ({kip_or_issue})"));
                     about.to_owned()
                 }
             };

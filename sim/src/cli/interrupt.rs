@@ -11,7 +11,7 @@ const TOGETHER: Duration = Duration::from_secs(1);
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
-/// Returns the message that is printed when Ctrl-C stops a series of random test runs early.
+/// Returns the message that is printed when Ctrl-C stops a search early.
 pub fn message(done: u64, wanted: Option<u64>) -> String {
     match wanted {
         Some(wanted) => format!("stopped by Ctrl-C after {done} of {wanted} random runs"),

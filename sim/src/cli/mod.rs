@@ -3,7 +3,7 @@
 //! Exit codes:
 //!
 //! - 0: every result is as expected.
-//! - 1: a result differs from the expected one, or a correctness property is violated.
+//! - 1: a result differs from the expected one, or a property is violated.
 //! - 2: the input is invalid, or the output cannot be written.
 //! - 130: Ctrl-C stopped the command before any failure.
 //!
@@ -12,6 +12,7 @@
 //! uses real clocks or progress bars.
 
 mod args;
+mod cluster_size;
 mod compare;
 mod course;
 mod disk;
@@ -68,7 +69,7 @@ enum Outcome {
 }
 
 /// Makes a panic on any thread end the process at once, with Rust's exit code 101. Otherwise the other threads could
-/// continue their random test runs for hours.
+/// continue their trials for hours.
 fn exit_on_panic() {
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

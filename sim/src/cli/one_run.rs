@@ -12,8 +12,7 @@ use kafka::era::Era;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
-/// The command-line arguments that define one simulation run: the scenario, the Kafka release, the seed and any
-/// overrides.
+/// The command-line arguments that define one run: the scenario, the Kafka release, the seed and any overrides.
 #[derive(Args, Debug)]
 pub struct OneRun {
     /// A scenario file, or the name of a built-in scenario (see `trial course`).
@@ -22,7 +21,7 @@ pub struct OneRun {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// The Kafka behaviours to override (`--rule`), among those that differ between releases.
+    /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The Kafka settings to override.

@@ -18,7 +18,7 @@ use std::time::Duration;
 pub struct Which {
     /// The Kafka release to simulate: `2.8.1`, or `2.8` for the last 2.8.x. The default is the first of these that the
     /// scenario file has: (1) the `story_release` field; (2) the first release in the `trace` field; (3) the newest
-    /// release that is expected to fail; (4) the newest release with an expected result.
+    /// release that is expected to fail; (4) the newest release with a verdict.
     #[arg(long, hide_possible_values = true, value_parser = Completed { parse: any, known: releases })]
     pub era: Option<String>,
     /// The random seed. The default is the scenario file's seed, or 0. Seed 0 has fixed latency and timers.
@@ -26,11 +26,10 @@ pub struct Which {
     pub seed: Option<u64>,
 }
 
-/// The `--rule` option, which overrides Kafka behaviours that differ between releases.
+/// The `--rule` option.
 #[derive(Args, Debug)]
 pub struct Overrides {
-    /// Override one Kafka behaviour that differs between releases. `trial eras --list` lists these behaviours (rules).
-    /// May be given several times.
+    /// Override one rule. `trial eras --list` lists the rules. May be given several times.
     #[arg(
         long,
         value_name = "NAME=VALUE",
@@ -40,11 +39,11 @@ pub struct Overrides {
     pub rule: Vec<(String, String)>,
 }
 
-/// The option that overrides Kafka settings of a scenario file or a generated scenario.
+/// The option that overrides Kafka settings of a scenario file or a plan.
 #[derive(Args, Debug)]
 pub struct Settings {
     /// Override a Kafka setting for every topic, broker or client that has it, or only for the one named in the prefix.
-    /// May be given several times. The file's expected results (verdicts) are then shown, but not checked.
+    /// May be given several times. The file's verdicts are then shown, but not checked.
     #[arg(long, value_name = "[TARGET.]SETTING=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 }
@@ -52,7 +51,7 @@ pub struct Settings {
 /// The option that sets the number of worker threads.
 #[derive(Args, Debug)]
 pub struct Workers {
-    /// The number of trials (random test runs) to run in parallel. The default is one per processor.
+    /// The number of trials to run in parallel. The default is one per processor.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = jobs)]
     pub jobs: Option<usize>,
 }
@@ -158,8 +157,8 @@ fn releases() -> &'static [String] {
     KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
 }
 
-/// Returns all `NAME=VALUE` arguments that `--rule` accepts. NAME is a behaviour that differs between Kafka releases,
-/// and VALUE selects one version of that behaviour. A behaviour that has two names is listed under both.
+/// Returns all `NAME=VALUE` arguments that `--rule` accepts. NAME is a rule, and VALUE is one of its values. A rule
+/// that has two names is listed under both.
 fn rules() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     let all = || {

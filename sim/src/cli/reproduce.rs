@@ -24,8 +24,8 @@ const ENOUGH: usize = 5;
 
 /// The failure that `trial replay` is expected to reproduce, according to its arguments or its scenario file.
 pub struct Recorded {
-    /// The names of the correctness properties that the original run violated. If this list is empty, any failure
-    /// counts as reproducing the original one.
+    /// The names of the properties that the original run violated. If this list is empty, any failure counts as
+    /// reproducing the original one.
     properties: Vec<String>,
 }
 
@@ -50,7 +50,7 @@ impl Recorded {
     /// Returns the names of the expected failures that occurred in the replayed run.
     fn found_in(&self, result: &RunResult) -> Vec<String> {
         let mut found = result.verdict.violates.clone();
-        if found.is_empty() && result.audit.lost().any(|(_, declared)| declared.is_none()) {
+        if found.is_empty() && result.audit.losses().any(|(_, declared)| declared.is_none()) {
             found.push(UNDECLARED_LOSS.to_owned());
         }
         if result.unmet.is_some() {
@@ -89,7 +89,7 @@ impl Recorded {
         let (tried, failing) = self.other_seeds(ready);
         let Some(first_failing_seed) = failing.values().flatten().min() else {
             out.line(&format!(
-                "No seed from 1 to {tried} reproduces the failure. Use `trial explore` to try new random scenarios."
+                "No seed from 1 to {tried} reproduces the failure. Use `trial explore` to try new plans."
             ));
             return true;
         };
@@ -107,7 +107,7 @@ impl Recorded {
     }
 
     /// Reruns the scenario with other random seeds, to find some that reproduce the expected failure. Returns the last
-    /// seed that was tried and, for each violated correctness property, the seeds that violate it.
+    /// seed that was tried and, for each violated property, the seeds that violate it.
     fn other_seeds(&self, ready: &ValidScenario) -> (u64, BTreeMap<String, Vec<u64>>) {
         let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
         let (mut tried, mut count) = (0, 0);

@@ -1,5 +1,5 @@
-//! `trial run`: runs one scenario file, prints the run's timeline of events, and checks the file's expected results
-//! (`verdicts`). Given many files, the command checks them all and prints a summary of each.
+//! `trial run`: runs one scenario file, prints its story, and checks the file's verdicts. Given many files, the command
+//! checks them all and prints a summary of each.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -172,8 +172,8 @@ pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     }
 }
 
-/// Returns the result that the scenario file expects in a Kafka release. Returns `None` if the user overrode a Kafka
-/// behaviour (`--rule`) or setting (`--set`), because the expected result then does not apply.
+/// Returns the result that the scenario file expects in a Kafka release. Returns `None` if the user overrode a rule or
+/// a setting, because the verdict then does not apply.
 pub fn demanded<'a>(arguments: &Run, ready: &'a ValidScenario, era: &Era) -> Option<&'a Verdict> {
     if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
         ready.verdict(era)
@@ -194,7 +194,7 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
 /// Returns the reason why a scenario does not work in the Kafka release of this run. The scenario's author gives that
 /// reason in the file's `not_since` field.
 ///
-/// Returns `None` unless a step of the run failed and the run has no expected result (`demanded`).
+/// Returns `None` unless a step of the run failed and the run has no verdict.
 pub fn why_not<'a>(
     ready: &'a ValidScenario,
     demanded: Option<&Verdict>,
@@ -208,15 +208,13 @@ pub fn why_not<'a>(
 pub fn identity(ready: &ValidScenario, kafka_release: &Era, seed: u64) -> String {
     let source = &ready.parsed.source;
     let version = env!("CARGO_PKG_VERSION");
-    // The header line normally includes a hash of the scenario file. A randomly generated scenario has no file, so it
-    // has no hash.
+    // The header line normally includes a hash of the scenario file. A plan has no file, so it has no hash.
     let file_hash = if source.text.is_empty() { String::new() } else { format!(" {:016x}", source.hash()) };
     let scenario_name = &source.name;
     format!("trial {version}  {scenario_name}{file_hash}  era {kafka_release}  seed {seed}")
 }
 
-/// Runs one scenario file. Prints the timeline of events for one Kafka release, and a line with the result in each
-/// release.
+/// Runs one scenario file. Prints the story for one Kafka release, and a line with the result in each release.
 fn story(
     arguments: &Run,
     ready: &ValidScenario,
@@ -239,7 +237,7 @@ fn story(
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
     // If the run stopped early because a condition in the scenario was not met, that condition has already been
-    // printed. Do not print it again in the list of differences from the expected result.
+    // printed. Do not print it again in the list of differences from the verdict.
     let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
     for era in eras_of(arguments, ready).into_iter().filter(|other| other.release != era.release) {
@@ -293,7 +291,7 @@ fn story(
     Ok(outcome)
 }
 
-/// Returns the last line of a run's output, with the hash of the run.
+/// Returns the last line of the story, with the hash of the run.
 pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
     format!(
         "trial {version}  {file_hash:016x}  era {kafka_release}  seed {seed}  hash {run_hash:016x}  \
@@ -308,7 +306,7 @@ pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
     )
 }
 
-/// Returns the `trial run` command that repeats one run and prints its timeline of events.
+/// Returns the `trial run` command that repeats one run and prints its story.
 pub fn again(arguments: &Run, ready: &ValidScenario, kafka_release: &Era, seed: u64) -> String {
     let scenario_file = &ready.parsed.source.name;
     let mut call = format!("trial run {scenario_file} --era {kafka_release}");
@@ -328,7 +326,7 @@ fn report_abort(arguments: &Run, ready: &ValidScenario, aborted: Aborted, out: &
     Problem::from(Box::new(aborted))
 }
 
-/// Returns lines that describe how a run differs from its expected result, or why the run did not complete.
+/// Returns lines that describe how a run differs from its verdict, or why the run did not complete.
 pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     match demanded.is_some() || result.unmet.is_some() {
         true => differences(demanded, result),
@@ -336,7 +334,7 @@ pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<S
     }
 }
 
-/// The label of a run that matches the expected result in the scenario file.
+/// The label of a run that matches the verdict in the scenario file.
 const AS_WRITTEN: &str = "as written";
 
 fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
@@ -344,7 +342,7 @@ fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunRe
         (Some(_), Outcome::AsExpected, _) => AS_WRITTEN.to_owned(),
         (Some(_), _, _) => "NOT AS WRITTEN in the scenario file".to_owned(),
         (None, ..) if !result.missed.is_empty() => ELSEWHERE.to_owned(),
-        (None, _, None) => "the scenario file has no expected result".to_owned(),
+        (None, _, None) => "the scenario file has no verdict".to_owned(),
         (None, _, Some(written)) if result.unmet.is_none() && fits(written, &result.verdict) => {
             "same result as the scenario file expects".to_owned()
         }
@@ -361,8 +359,7 @@ fn steps_without_effect(result: &RunResult) -> String {
     if what.is_empty() { String::new() } else { format!(", but {steps_without_effect}") }
 }
 
-/// Checks the expected result of every run, without printing the runs' events. Used for many files, and for JSON
-/// output.
+/// Checks the verdict of every run, without printing the runs' events. Used for many files, and for JSON output.
 fn list(
     arguments: &Run,
     all: &[ValidScenario],
@@ -431,7 +428,7 @@ fn list(
         let mut end = match differing - aborted_runs {
             0 if aborted_runs > 0 => Vec::new(),
             0 if is_compared => vec!["all results are as expected".to_owned()],
-            0 => vec!["no run violated a correctness property".to_owned()],
+            0 => vec!["no run violated a property".to_owned()],
             run_count if is_compared => vec![format!("{run_count} DID NOT HAVE THE EXPECTED RESULT")],
             run_count => {
                 vec![format!("{run_count} VIOLATED A PROPERTY or stopped before the end of the scenario")]

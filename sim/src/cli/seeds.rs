@@ -2,7 +2,7 @@
 //!
 //! The command prints:
 //!
-//! 1. A line for each run that differs from its expected result.
+//! 1. A line for each run that differs from its verdict.
 //! 2. A table of all results.
 //! 3. A table of client statistics. Each has its minimum, median and maximum, and the seed of the worst value.
 

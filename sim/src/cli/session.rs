@@ -215,7 +215,7 @@ impl Session {
         let mut history = session::why::History::default();
         let (journal, result, failure) =
             self.failing(&arguments.failing, &mut |world, observed| history.observe(world, observed), out)?;
-        let told = history.led_to(&result, &failure);
+        let events = history.led_to(&result, &failure);
         let lifted = match lifted(&[journal], &failure) {
             Ok((case, failure)) => Ok(super::why::analyse(case, Some(failure), arguments)?),
             Err(reason) => Err(reason),
@@ -223,7 +223,7 @@ impl Session {
         if arguments.format == Format::Json {
             let data = json!({
                 "failure": failure.name(), "era": result.era.to_string(), "seed": result.seed,
-                "slice": told.iter().map(told_data).collect::<Vec<_>>(),
+                "slice": events.iter().map(told_data).collect::<Vec<_>>(),
                 "scenario": lifted.as_ref().ok().map(|(why, support)| supported_data(why, support.as_ref())),
                 "no_scenario": lifted.as_ref().err(),
             });
@@ -235,7 +235,7 @@ impl Session {
             result.era, result.seed
         ));
         out.line("\nWhat led to the failure");
-        told_lines(&told).iter().for_each(|line| out.line(line));
+        told_lines(&events).iter().for_each(|line| out.line(line));
         out.line("");
         let limit = "Recorded requests cannot react to a changed cluster, so a replay cannot show what would have \
             prevented the failure.";
@@ -328,7 +328,7 @@ fn size(journal: &Journal, result: &RunResult) -> String {
     )
 }
 
-/// Gives a replay the complete timeline of a scenario, instead of the short one of a running server.
+/// Gives a replay the complete story of a scenario, instead of the short one of a running server.
 fn record_every_event(world: &mut World) {
     world.recorder = Recorder::new(true);
 }

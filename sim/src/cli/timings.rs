@@ -1,4 +1,4 @@
-//! `trial run --timings`: a profiler that shows where a simulation run spends real (wall-clock) time.
+//! `trial run --timings`: a profiler that shows where a run spends real (wall-clock) time.
 //!
 //! Several thousand times per second, another thread samples what the simulator is doing ([`Probe`]). A short run is
 //! repeated until there are enough samples. The simulated events are counted exactly, not sampled.
@@ -34,7 +34,7 @@ struct Timings {
     /// The average real time of one run.
     time: Duration,
     /// The time spent on each activity of the simulator (such as a broker handling one request type), longest first.
-    /// Each activity also has its number of simulation events in a single run.
+    /// Each activity also has its number of events in a single run.
     activities: Vec<Activity>,
 }
 
@@ -79,12 +79,12 @@ fn measure(ready: &ValidScenario, seed: u64) -> Result<(RunResult, Timings), Pro
 }
 
 impl Timings {
-    fn looks(&self) -> u64 {
+    fn samples(&self) -> u64 {
         self.activities.iter().map(|activity| activity.looks).sum()
     }
 
     fn share(&self, activity: &Activity) -> f64 {
-        activity.looks as f64 / self.looks().max(1) as f64
+        activity.looks as f64 / self.samples().max(1) as f64
     }
 
     fn text(&self, result: &RunResult) -> String {
@@ -114,7 +114,7 @@ impl Timings {
             activity_table = table(&rows, &[]),
             event_count = number(result.events),
             virtual_millis = number(result.virtual_millis()),
-            sample_count = number(self.looks()),
+            sample_count = number(self.samples()),
             runs = if self.runs == 1 { "one run".to_owned() } else { format!("{} runs", self.runs) },
         )
     }
@@ -122,6 +122,6 @@ impl Timings {
     fn json(&self) -> Value {
         let each = |one: &Activity| json!({ "who": one.who, "what": one.what, "events": one.events, "share": self.share(one) });
         let activities: Vec<Value> = self.activities.iter().map(each).collect();
-        json!({ "runs": self.runs, "samples": self.looks(), "run_us": self.time.as_micros() as u64, "activities": activities })
+        json!({ "runs": self.runs, "samples": self.samples(), "run_us": self.time.as_micros() as u64, "activities": activities })
     }
 }

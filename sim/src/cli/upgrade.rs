@@ -166,12 +166,11 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         (None, Some(effect)) => {
             let better_or_worse = if effect.is_worse { "WORSE" } else { "better" };
             let explanation = match &effect.rules[..] {
-                [] => "No single change in Kafka's behaviour explains the difference: settings or \
+                [] => "No single rule explains the difference: settings or \
                      protocol messages also changed between the releases"
                     .to_owned(),
                 rules => format!(
-                    "With this seed, the difference is caused by a change in Kafka's behaviour \
-                     (rule {rule_names})",
+                    "With this seed, the difference is caused by the rule {rule_names}",
                     rule_names = rules.join(" or ")
                 ),
             };

@@ -43,7 +43,7 @@ pub struct View {
     /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Overrides for Kafka behaviours that differ between releases.
+    /// Overrides for rules.
     #[command(flatten)]
     pub overrides: Overrides,
     /// The Kafka settings to override.
@@ -90,11 +90,10 @@ impl Format {
         }
     }
 
-    /// Renders a simulation run in this output format (such as HTML). `beside` is an optional second run to show for
-    /// comparison.
-    fn write(self, picture: &ViewModel<'_>, beside: Option<&ViewModel<'_>>) -> String {
+    /// Renders a run in this output format (such as HTML). `beside` is an optional second run to show for comparison.
+    fn write(self, model: &ViewModel<'_>, beside: Option<&ViewModel<'_>>) -> String {
         let data = || {
-            let mut data = trace::trace(picture);
+            let mut data = trace::trace(model);
             if let Some(other) = beside {
                 data["beside"] = trace::trace(other);
             }
@@ -103,8 +102,8 @@ impl Format {
         match self {
             Format::Html => page::page(&data()),
             Format::Trace => json_line(&data()),
-            Format::Perfetto => json_line(&perfetto::perfetto(picture)),
-            Format::Mermaid => mermaid::mermaid(picture),
+            Format::Perfetto => json_line(&perfetto::perfetto(model)),
+            Format::Mermaid => mermaid::mermaid(model),
         }
     }
 }

@@ -8,7 +8,8 @@ pub use {from_scratch::*, memory::*, properties::*};
 
 pub mod audit {
     pub use crate::observers::checkers::audit::{
-        Audit, Audited, DeletedUnread, Fate, MissedTombstone, NeverSent, Records, RemovalCause, Removed, Told,
+        Audit, Audited, DeletedUnread, Fate, MissedTombstone, NeverSent, Records, RemovalCause, Removed,
+        SendResult as Told,
     };
 }
 
@@ -31,11 +32,7 @@ pub mod from_scratch {
     }
 }
 
-pub mod ledger {
-    pub use crate::observers::checkers::ledger::{
-        FirstValue, Ledger, Order, Outcome, Send, acks_name, name_of,
-    };
-}
+pub mod ledger;
 
 pub mod memory {
 
@@ -51,11 +48,8 @@ pub mod memory {
     }
 
     pub mod history {
-        pub use crate::observers::checkers::memory::history::{
-            Change, Committed, CommittedLog, CommittedLog as Ghost, Declared, Deletion, Drop, History, Link,
-            Log, Read, Seen, StateChange, StateSeen, duplicate, find, first_disagreement, goes_on_alike,
-            holding,
-        };
+        pub use super::ghost::*;
+        pub use crate::observers::checkers::memory::history::{Change, History};
         use kafka::ids::TopicPartition;
 
         impl History {

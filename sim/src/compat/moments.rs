@@ -1,5 +1,6 @@
 //! The released module `trial::moments`.
 
 pub use crate::observers::timeline::{
-    Agreed, Cell, Done, Fate, Log, Message, Messages, Moments, Owns, Part, Replica, Scene, Series, is_own,
+    Agreed, Cell, Done, Fate, Log, Message, Messages, Moments, Owns, Replica, ReplicaRole as Part, Scene,
+    Series, is_own,
 };

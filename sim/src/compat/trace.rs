@@ -37,11 +37,37 @@ pub mod names {
 }
 
 pub mod recorder {
-    pub use crate::observers::trace::recorder::{Entry, Fact, Known, Line, MessageEvent, Recorder, Voice};
+    pub use super::entry::{Entry, Line, Voice};
+    pub use super::fact::{Fact, MessageEvent};
+    pub use crate::observers::trace::recorder::{Known, Recorder};
 }
 
 pub mod replicas {
-    pub use crate::observers::trace::replicas::{LAST_STABLE, Replicas, add_remembered, lanes};
+    pub use crate::observers::trace::replicas::{LAST_STABLE, Replicas, add_remembered};
+
+    use crate::base::nodes::Nodes;
+    use crate::observers::trace::lanes::{leads, symbols};
+    use kafka::ids::{NodeId, TopicPartition};
+
+    /// Returns one status character per broker, such as `L` for leader or `#` for down, separated by spaces. A broker's
+    /// role refers to the partitions in `focus`.
+    #[deprecated(
+        since = "0.1.1",
+        note = "use the field `Line::lanes` instead. It has one status character per broker, such as `L` for leader"
+    )]
+    pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
+        let mut sorted = focus.to_vec();
+        sorted.sort_unstable();
+        let symbols = symbols(&sorted, nodes, |_, broker| leads(broker, &sorted));
+        symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
+    }
+
+    impl Replicas {
+        /// Stores the current state of a replica after it has changed.
+        pub fn look(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
+            self.observe(node, partition, nodes);
+        }
+    }
 }
 
 pub mod story {

@@ -165,7 +165,7 @@ impl Partition {
         self.isr.iter().filter(is_in_sync).count()
     }
 
-    fn look(&mut self, context: Context<'_>) {
+    fn update(&mut self, context: Context<'_>) {
         let now = context.nodes.now;
         self.leaderless.set(!self.is_deleted && !self.has_leader(context), now);
         self.below_min_isr.set(!self.is_deleted && self.in_sync(context) < self.minimum, now);
@@ -241,20 +241,20 @@ impl Outages {
         })
     }
 
-    /// Updates the measurements of how long each partition is unavailable. Called after a simulation event.
+    /// Updates the measurements of how long each partition is unavailable. Called after an event.
     ///
     /// `changed` lists the replicas whose role (leader or follower), ISR or `min.insync.replicas` changed in the event.
-    /// `lives` lists the processes that started or stopped in the event.
+    /// `process_events` lists the processes that started or stopped in the event.
     #[inline]
     pub(crate) fn observe(
         &mut self,
         changed: &[(NodeId, TopicPartition)],
-        lives: &[(NodeId, LifeEvent)],
+        process_events: &[(NodeId, LifeEvent)],
         nodes: &Nodes,
         links: &Links,
     ) {
-        if !changed.is_empty() || !lives.is_empty() {
-            self.look(changed, lives, Context { nodes, links, any_cut: self.any_cut });
+        if !changed.is_empty() || !process_events.is_empty() {
+            self.update(changed, process_events, Context { nodes, links, any_cut: self.any_cut });
         }
     }
 
@@ -262,12 +262,13 @@ impl Outages {
     /// rebalance in the latest event assigned or revoked partitions.
     #[inline]
     pub(crate) fn observe_groups(&mut self, deliveries: &[(NodeId, Delivery)], nodes: &Nodes, links: &Links) {
-        let told = deliveries.iter().filter(|(_, delivery)| matches!(delivery, Delivery::Rebalanced(_)));
-        let mut told = told.peekable();
-        if told.peek().is_some() {
+        let rebalances =
+            deliveries.iter().filter(|(_, delivery)| matches!(delivery, Delivery::Rebalanced(_)));
+        let mut rebalances = rebalances.peekable();
+        if rebalances.peek().is_some() {
             let context = Context { nodes, links, any_cut: self.any_cut };
-            told.for_each(|(node, delivery)| self.readers.on_delivery(*node, delivery, context));
-            self.readers.look(&self.partitions, context);
+            rebalances.for_each(|(node, delivery)| self.readers.on_delivery(*node, delivery, context));
+            self.readers.update(&self.partitions, context);
         }
     }
 
@@ -276,14 +277,14 @@ impl Outages {
     pub(crate) fn look_at_all(&mut self, nodes: &Nodes, links: &Links) {
         self.any_cut = links.any_cut();
         let context = Context { nodes, links, any_cut: self.any_cut };
-        Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.look(context));
-        self.readers.look(&self.partitions, context);
+        Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.update(context));
+        self.readers.update(&self.partitions, context);
     }
 
-    fn look(
+    fn update(
         &mut self,
         changed: &[(NodeId, TopicPartition)],
-        lives: &[(NodeId, LifeEvent)],
+        process_events: &[(NodeId, LifeEvent)],
         context: Context<'_>,
     ) {
         let partitions = Arc::make_mut(&mut self.partitions);
@@ -291,19 +292,19 @@ impl Outages {
             update_partition(partitions, *node, *partition, context);
         }
         let is_broker = |node: NodeId| matches!(*context.nodes.slot(node).process, Process::Broker(_));
-        for (node, life) in lives.iter().filter(|(node, _)| is_broker(*node)) {
-            if *life == LifeEvent::DiskDamaged {
+        for (node, process_event) in process_events.iter().filter(|(node, _)| is_broker(*node)) {
+            if *process_event == LifeEvent::DiskDamaged {
                 continue;
             }
             for partition in partitions.values_mut() {
                 // A broker that has just started leads no partition until the controller makes it a leader.
                 partition.leads &= partition.leader != *node;
-                partition.look(context);
+                partition.update(context);
             }
         }
-        if !self.readers.is_empty() && (context.any_cut || !lives.is_empty()) {
-            self.readers.on_lives(lives);
-            self.readers.look(&self.partitions, context);
+        if !self.readers.is_empty() && (context.any_cut || !process_events.is_empty()) {
+            self.readers.on_process_events(process_events);
+            self.readers.update(&self.partitions, context);
         }
     }
 }
@@ -348,7 +349,7 @@ fn update_partition(
         // epoch.
         Some(_) => return,
     }
-    partitions.get_mut(of).expect("the partition is already tracked").look(context);
+    partitions.get_mut(of).expect("the partition is already tracked").update(context);
 }
 
 fn worst(

@@ -21,8 +21,8 @@ pub(super) enum ElectionWait {
 }
 
 impl ElectionWait {
-    /// Returns the next action of a cluster that must end. `due` is the time of the next simulation event, and
-    /// `last_list` is the id of the last list of steps.
+    /// Returns the next action of a cluster that must end. `due` is the time of the next event, and `last_list` is the
+    /// id of the last list of steps.
     pub fn next(&mut self, due: Time, last_list: &mut u64) -> Next {
         match self {
             ElectionWait::NotInspected => Next::Inspect,

@@ -55,7 +55,7 @@ pub(crate) struct Options {
     pub chaos: Option<chaos::Faults>,
 }
 
-/// What the server tells its caller.
+/// What the server reports to its caller.
 pub(crate) enum Event<'a> {
     /// The cluster is up and accepts clients. Not sent again after a reset.
     Ready {
@@ -72,7 +72,7 @@ pub(crate) enum Event<'a> {
     },
 }
 
-/// What the I/O thread tells the thread of the cluster.
+/// What the I/O thread sends to the thread of the cluster.
 enum Message {
     /// A client has connected. The connection is closed when `responses` is dropped.
     Opened {
@@ -110,7 +110,7 @@ pub(crate) fn serve(
     mut setup: Setup,
     brokers: &[BrokerId],
     options: &Options,
-    tell: &mut dyn FnMut(Event<'_>),
+    report: &mut dyn FnMut(Event<'_>),
 ) -> Result<Stopped, Problem> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
@@ -126,11 +126,11 @@ pub(crate) fn serve(
     let outcome = loop {
         setup.start_millis = pace::real_date();
         let mut notify = |notice| match notice {
-            Notice::Warning(warning) => tell(Event::Warning(warning)),
+            Notice::Warning(warning) => report(Event::Warning(warning)),
             Notice::Up => match reset.take() {
                 Some(caller) => control::Answer::done(&[]).send(caller),
                 None => {
-                    tell(Event::Ready { bootstrap: &bootstrap, control: &control });
+                    report(Event::Ready { bootstrap: &bootstrap, control: &control });
                     if let Some(command) = command(options, &bootstrap, &control) {
                         handle.spawn(run_command(command, sender.clone()));
                     }
@@ -147,7 +147,7 @@ pub(crate) fn serve(
         match &snapshot {
             Ok(_) if matches!(end, Some(End::Command(Err(_)))) => {}
             Ok(snapshot) => {
-                tell(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))), faults })
+                report(Event::Ended { snapshot, is_reset: matches!(end, Some(End::Reset(_))), faults })
             }
             Err(problem) => break Err(problem.clone()),
         }

@@ -31,7 +31,7 @@ const MOST_WARNINGS: usize = 20;
 
 type Caller = oneshot::Sender<Answer>;
 
-/// What a [`Server`] tells its owner while the session runs.
+/// What a [`Server`] reports to its owner while the session runs.
 pub(super) enum Notice {
     /// The cluster is up.
     Up,

@@ -15,7 +15,7 @@ mod experience;
 pub(crate) use experience::Experience;
 
 use crate::base::nodes::Process;
-use crate::observers::checkers::audit::{Audit, Audited, Fate};
+use crate::observers::checkers::audit::{Audit, AuditedRecord, RecordFate};
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::outages::{Outage, Unread};
 use crate::simulation::World;
@@ -109,25 +109,25 @@ impl Figures {
             outages: outages.all(world.now()).filter(|(_, outage)| !outage.is_none()).collect(),
             ..Figures::default()
         };
-        audit.records.each().for_each(|record| figures.add(&record));
+        audit.records.all().for_each(|record| figures.add(&record));
         figures
     }
 
-    fn add(&mut self, record: &Audited) {
-        match record.told.outcome() {
+    fn add(&mut self, record: &AuditedRecord) {
+        match record.result.outcome() {
             Outcome::Open => self.unanswered += record.count,
             Outcome::Acked(..) => {
                 self.written += record.count;
                 self.unconfirmed += if record.acks == Acks::None { record.count } else { 0 };
             }
-            Outcome::Failed(..) => *self.failed.entry(record.told.error()).or_default() += record.count,
+            Outcome::Failed(..) => *self.failed.entry(record.result.error()).or_default() += record.count,
         }
         match record.fate {
-            Fate::Aborted => self.aborted += record.count,
-            Fate::Open => self.open += record.count,
+            RecordFate::Aborted => self.aborted += record.count,
+            RecordFate::Open => self.open += record.count,
             _ => {}
         }
-        if matches!(record.fate, Fate::Lost { .. } | Fate::Torn(_)) {
+        if matches!(record.fate, RecordFate::Lost { .. } | RecordFate::Torn(_)) {
             self.lost += record.count;
             self.lost_unconfirmed += if record.acks == Acks::None { record.count } else { 0 };
         }
@@ -199,12 +199,12 @@ impl Figures {
                 format!("{partition} in group {group}", partition = unread.partition, group = unread.group),
             )
         });
-        let told = [
+        let parts = [
             outage_in_words("no leader", leaderless),
             outage_in_words("below min ISR", too_few),
             outage_in_words("no reader", unread.collect()),
         ];
-        told.into_iter().flatten().collect()
+        parts.into_iter().flatten().collect()
     }
 
     /// Returns a phrase that says how many records were written, from the producers' point of view.
@@ -295,33 +295,33 @@ impl Figures {
     /// Returns a one-line summary of what the clients experienced: how many records were written, failed, were lost and
     /// were read, and how long the clients waited.
     pub fn in_words(&self) -> String {
-        let mut told = Vec::new();
+        let mut parts = Vec::new();
         if self.wanted() > 0 {
-            told.push(self.written_in_words());
+            parts.push(self.written_in_words());
         }
         if self.lost > 0 {
             // Print "LOST later" to say that the records were first written and then lost. If any record was sent with
             // acks=0, print only "LOST", because such a record may never have reached a log.
-            told.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " later" }));
+            parts.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " later" }));
         }
         // Print "aborted" in lower case. The run summary uses upper case only for failures, such as "LOST", and
         // aborting a transaction is not a failure.
         if self.aborted > 0 {
-            told.push(format!("{} aborted", self.aborted));
+            parts.push(format!("{} aborted", self.aborted));
         }
         if self.open > 0 {
-            told.push(format!("{record_count} in open transactions", record_count = self.open));
+            parts.push(format!("{record_count} in open transactions", record_count = self.open));
         }
-        told.extend(self.damage());
+        parts.extend(self.damage());
         if let Some((partition, waited)) = self.longest_wait.filter(|(_, waited)| *waited >= LONG_WAIT) {
-            told.push(format!(
+            parts.push(format!(
                 "longest wait {send_latency} ms ({partition})",
                 send_latency = waited.millis()
             ));
         }
-        told.extend(self.outages_in_words());
-        told.extend(self.read_in_words());
-        if told.is_empty() { "no records were sent or read".to_owned() } else { told.join("; ") }
+        parts.extend(self.outages_in_words());
+        parts.extend(self.read_in_words());
+        if parts.is_empty() { "no records were sent or read".to_owned() } else { parts.join("; ") }
     }
 
     /// Returns the client statistics as pairs of label and number, for tables that compare runs.
@@ -491,9 +491,9 @@ mod tests {
         let figures = &result.figures;
         assert_eq!((figures.written, figures.failed(), figures.wanted()), (0, 7, 7));
         let producer = result.world.nodes.find("producer-1").expect("the node exists");
-        let told = result.world.metrics.of(&result.world.nodes, producer, "record-error-total");
+        let total = result.world.metrics.of(&result.world.nodes, producer, "record-error-total");
         assert_eq!(
-            told.expect("the producer is running").to_string(),
+            total.expect("the producer is running").to_string(),
             "7",
             "Kafka's metric has the same count"
         );
@@ -511,7 +511,7 @@ mod tests {
         assert_eq!((lost.verdict.to_string().as_str(), lost.figures.lost), ("loses 9 batches by acks=0", 9));
         let steps = format!("{workload}, {{ \"run_for\": \"5s\" }}");
         let kept = run(r#"{ "producer-1": { "acks": 0 } }"#, 2, &steps);
-        assert!(kept.verdict.holds() && kept.audit.records.iter().all(|record| record.fate.is_kept()));
+        assert!(kept.verdict.holds() && kept.audit.records.all().all(|record| record.fate.is_kept()));
     }
 
     #[test]
@@ -521,7 +521,9 @@ mod tests {
                 format!(r#"{{ "produce": {{ "to": "orders-0", "value": "{name}", "by": "producer-1" }} }}"#);
             let lost = run(r#"{ "producer-1": { "acks": 1 } }"#, 2, &leader_dies_with(&produce));
             assert_eq!(lost.verdict.to_string(), format!("loses {name} by acks=1"));
-            assert!(lost.audit.records[0].is_named && *lost.audit.records[0].name == *name);
+            assert!(
+                lost.audit.records.all().next().is_some_and(|first| first.is_named && *first.name == *name)
+            );
         }
     }
 

@@ -2,9 +2,9 @@
 
 use super::incident::Incident;
 use super::{import, topics};
+use crate::cli::cluster_size::{self, ClusterSize};
 use crate::cli::options::whole;
 use crate::cli::properties::{self, Property};
-use crate::observers::trace::layout::counted;
 use crate::scenarios::eras;
 use crate::scenarios::limits::{FILE_BYTES, PARTITIONS};
 use crate::scenarios::problem::Problem;
@@ -363,23 +363,20 @@ impl Description {
         let release = |era: &Era| {
             let has_zookeeper =
                 era.has_zookeeper() && self.control_plane.is_none_or(|it| it == ControlPlane::Zookeeper);
-            format!("Kafka {era} with {}", if has_zookeeper { "ZooKeeper" } else { "KRaft" })
+            cluster_size::release(era, !has_zookeeper)
         };
-        let racks = self.racks.iter().flatten().collect::<BTreeSet<_>>().len() as u64;
-        let racks =
-            if racks > 0 { format!(" in {}", counted(racks, "rack", "racks")) } else { String::new() };
         let topics = self.cluster["topics"].as_object().into_iter().flat_map(Map::values);
         let count = |topic: &Value| {
             topic["partitions"].as_u64().or(topic["assignment"].as_array().map(|it| it.len() as u64))
         };
-        format!(
-            "{releases}: {brokers} brokers{racks}, {partitions}, {records} per second, {consumers}.",
-            releases = self.eras.iter().map(release).collect::<Vec<_>>().join(" and "),
-            brokers = self.racks.len(),
-            partitions = counted(topics.filter_map(count).sum(), "partition", "partitions"),
-            records = counted(self.traffic.0, "record", "records"),
-            consumers = counted(self.consumers, "consumer", "consumers")
-        )
+        let size = ClusterSize {
+            brokers: self.racks.len(),
+            racks: self.racks.iter().flatten().collect(),
+            partitions: topics.filter_map(count).sum(),
+            records_per_second: self.traffic.0,
+            consumers: self.consumers,
+        };
+        format!("{}: {size}.", self.eras.iter().map(release).collect::<Vec<_>>().join(" and "))
     }
 }
 

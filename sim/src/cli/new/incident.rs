@@ -1,7 +1,7 @@
 //! The templates of `trial new`: a cluster and a common incident.
 //!
-//! A template has no expected results (`verdicts`). The generated scenario is run, and its actual results are written
-//! into the file as the expected ones.
+//! A template has no verdicts. The generated scenario is run, and its actual results are written into the file as the
+//! expected ones.
 
 use super::description::{ControlPlane, Description};
 use crate::scenarios::file::{Batches, Scenario, Verdict};
@@ -42,7 +42,7 @@ pub enum Incident {
     RackFailure,
 }
 
-/// Returns the text of a new scenario file. Its expected results (`verdicts`) are the results of running it.
+/// Returns the text of a new scenario file. Its verdicts are the results of running it.
 ///
 /// # Errors
 /// If the scenario cannot be run.
@@ -76,8 +76,8 @@ pub(super) fn text(incident: Incident, description: &Description, schema: &str) 
     Ok(write(&scenario))
 }
 
-/// Replaces an exact count of lost record batches in an expected result (such as "19 batches") with just "batches". The
-/// count depends on timing, so a new scenario file should expect only that some batches are lost.
+/// Replaces an exact count of lost record batches in a verdict (such as "19 batches") with just "batches". The count
+/// depends on timing, so a new scenario file should expect only that some batches are lost.
 fn counted(verdict: Verdict) -> Verdict {
     let some = |name: String| if Batches::parse(&name).is_some() { "batches".to_owned() } else { name };
     Verdict { loses: verdict.loses.into_iter().map(some).collect(), ..verdict }

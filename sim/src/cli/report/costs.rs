@@ -1,6 +1,7 @@
 //! Runs incidents, and measures what they cost the clients.
 
 use super::incidents::{Incident, Subject};
+use crate::observers::trace::duration;
 use crate::scenarios::given::Given;
 use crate::scenarios::run::{Budget, RunResult, first_era, run_within};
 use crate::scenarios::validate::ValidScenario;
@@ -41,6 +42,39 @@ pub(super) type Harm = [u64; 6];
 
 /// Reads one figure of a cost.
 pub(super) type Figure = fn(&Cost) -> u64;
+
+/// A figure whose change the report describes.
+#[derive(Copy, Clone)]
+pub(super) struct Compared {
+    name: &'static str,
+    pub figure: Figure,
+    /// Whether the figure is a time in microseconds. Otherwise it is a count.
+    pub is_time: bool,
+}
+
+impl Compared {
+    /// The figures that end each comparison.
+    pub const LEAST_SEVERE: [Compared; 3] = [
+        Compared::count("records processed twice", |cost| cost.records_processed_twice),
+        Compared { name: "the longest wait of a producer", figure: Cost::longest_send, is_time: true },
+        Compared { name: "the longest wait of a consumer", figure: Cost::longest_processing, is_time: true },
+    ];
+
+    pub const fn count(name: &'static str, figure: Figure) -> Compared {
+        Compared { name, figure, is_time: false }
+    }
+
+    /// Describes a change of the figure, such as `failed records from 7 to 0`.
+    pub fn change(self, before: u64, after: u64) -> String {
+        let text = |value: u64| if self.is_time { time(value) } else { value.to_string() };
+        format!("{} from {} to {}", self.name, text(before), text(after))
+    }
+}
+
+/// Formats a figure that is a time in microseconds.
+pub(super) fn time(micros: u64) -> String {
+    duration::brief(Micros(micros))
+}
 
 impl Cost {
     fn of(result: &RunResult) -> Cost {

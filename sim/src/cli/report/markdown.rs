@@ -1,16 +1,15 @@
 //! Writes the report as Markdown, and renders that as an HTML page. The first screen has the conclusions.
 
-use super::costs::{Cost, Figure, Row, measured};
+use super::costs::{Compared, Cost, Figure, Row, measured, time};
 use super::incidents::Incident;
 use super::upgrade::Upgraded;
 use super::{Findings, risks};
+use crate::cli::cluster_size::{self, ClusterSize};
 use crate::cli::tables::{markdown_code as code, markdown_text as plain};
-use crate::observers::trace::layout::{counted, markdown_table, milliseconds};
+use crate::observers::trace::layout::{counted, markdown_table};
 use crate::scenarios::given::Given;
 use crate::tools::upgrade::Features;
-use kafka::time::Micros;
 use pulldown_cmark::{Options, Parser};
-use std::collections::BTreeSet;
 
 /// The longest wait of a consumer that is normal without an incident, in microseconds.
 const LONG_WAIT: u64 = 2_000_000;
@@ -32,14 +31,6 @@ th, td { border-bottom: 1px solid #8886; padding: .3rem .7rem; text-align: left;
 code { font-size: .85em; }
 </style>
 "#;
-
-/// Formats microseconds as milliseconds, or from one second on as seconds.
-pub(super) fn time(micros: u64) -> String {
-    match micros {
-        ..1_000_000 => format!("{} ms", milliseconds(Micros(micros), 0)),
-        _ => format!("{} s", milliseconds(Micros(micros / 1000), 1)),
-    }
-}
 
 pub(super) fn html(findings: &Findings<'_>) -> String {
     let mut page = format!("{HTML_START}{HTML_HEAD}");
@@ -97,21 +88,18 @@ fn setting((name, value): &Given) -> String {
 pub(super) fn cluster(Findings { arguments, subject, .. }: &Findings<'_>) -> String {
     let ready = subject.cluster(&arguments.settings.set);
     let names = &ready.names;
-    let racks = names.racks.iter().map(|(_, rack)| rack).collect::<BTreeSet<_>>().len() as u64;
-    let racks = if racks > 0 { format!(" in {}", counted(racks, "rack", "racks")) } else { String::new() };
     let partitions =
         names.topics.iter().filter(|(name, _)| !name.starts_with("__")).map(|(_, count)| *count as u64);
     let consumers = names.clients.iter().filter(|client| !names.is_producer(&client.name)).count();
     let set: String = ready.set.iter().map(|setting| format!(", {setting}")).collect();
-    format!(
-        "Kafka {release} with {control_plane}: {brokers}{racks}, {partitions}, {records} per second, {consumers}{set}.",
-        release = subject.era,
-        control_plane = if Features::of(&ready).kraft { "KRaft" } else { "ZooKeeper" },
-        brokers = counted(names.brokers.len() as u64, "broker", "brokers"),
-        partitions = counted(partitions.sum(), "partition", "partitions"),
-        records = counted(subject.rate(), "record", "records"),
-        consumers = counted(consumers as u64, "consumer", "consumers"),
-    )
+    let size = ClusterSize {
+        brokers: names.brokers.len(),
+        racks: names.racks.iter().map(|(_, rack)| rack).collect(),
+        partitions: partitions.sum(),
+        records_per_second: subject.rate(),
+        consumers: consumers as u64,
+    };
+    format!("{}: {size}{set}.", cluster_size::release(&subject.era, Features::of(&ready).kraft))
 }
 
 /// Lists the incidents in which a count is above zero, such as `7 in rack loss`.
@@ -130,21 +118,21 @@ fn longest(rows: &[Row], wait: Figure) -> Option<String> {
 }
 
 fn conclusions(rows: &[Row]) -> Vec<String> {
-    let told = |kinds: &[(&str, Figure)], none: &str| {
+    let describe = |kinds: &[(&str, Figure)], none: &str| {
         let each: Vec<String> = kinds
             .iter()
             .filter_map(|(kind, count)| Some(format!("{kind}: {}", counts(rows, *count)?)))
             .collect();
         if each.is_empty() { none.to_owned() } else { each.join("; ") }
     };
-    let lost = told(
+    let lost = describe(
         &[
             ("acknowledged records", |it| it.records_lost),
             ("records that consumers skipped", |it| it.records_skipped),
         ],
         "no acknowledged record",
     );
-    let failed = told(
+    let failed = describe(
         &[
             ("sends", |it| it.records_failed),
             ("offset commits", |it| it.commits_failed),
@@ -233,26 +221,16 @@ fn best_setting(Findings { rows, advice, .. }: &Findings<'_>) -> String {
             count => format!("**Setting that helps most:** none of the {count} that were tried clearly helps."),
         };
     };
-    let figures: [(&str, Figure, bool); 7] = [
-        ("lost or skipped records", |it| it.records_lost + it.records_skipped, false),
-        ("violations and stuck readers", |it| (it.violated.len() + it.stalls.len()) as u64, false),
-        ("failed sends", |it| it.records_failed, false),
-        ("unprocessed records", |it| it.records_not_processed, false),
-        ("records processed twice", |it| it.records_processed_twice, false),
-        ("the longest wait of a producer", Cost::longest_send, true),
-        ("the longest wait of a consumer", Cost::longest_processing, true),
+    let figures = [
+        Compared::count("lost or skipped records", |it| it.records_lost + it.records_skipped),
+        Compared::count("violations and stuck readers", |it| (it.violated.len() + it.stalls.len()) as u64),
+        Compared::count("failed sends", |it| it.records_failed),
+        Compared::count("unprocessed records", |it| it.records_not_processed),
     ];
-    let changes = figures.into_iter().filter_map(|(name, figure, is_time)| {
-        let [before, after] =
-            [rows, after].map(|rows| measured(rows).map(|(_, cost)| figure(cost)).max().unwrap_or(0));
-        let text = |value: u64| if is_time { time(value) } else { value.to_string() };
-        (before.abs_diff(after) * 10 > before).then(|| {
-            format!(
-                "{name} from {old_value} to {new_value}",
-                old_value = text(before),
-                new_value = text(after)
-            )
-        })
+    let changes = figures.into_iter().chain(Compared::LEAST_SEVERE).filter_map(|compared| {
+        let worst = |rows: &[Row]| measured(rows).map(|(_, cost)| (compared.figure)(cost)).max().unwrap_or(0);
+        let (before, after) = (worst(rows), worst(after));
+        (before.abs_diff(after) * 10 > before).then(|| compared.change(before, after))
     });
     let changes: Vec<String> = changes.collect();
     let effect = match changes.is_empty() {

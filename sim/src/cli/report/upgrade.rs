@@ -1,9 +1,8 @@
 //! The part of the report on an upgrade of the brokers and controllers. It begins with what gets worse.
 
 use super::Report;
-use super::costs::{self, Cost, Figure, Row, measured};
+use super::costs::{self, Compared, Cost, Row, measured};
 use super::incidents::{Incident, Subject};
-use super::markdown::time;
 use crate::scenarios::validate::ValidScenario;
 use crate::search::jobs;
 use crate::tools::upgrade::{Features, Upgrade, default_in_words, worse_stories};
@@ -62,8 +61,9 @@ impl Upgraded {
         let (gone, new) = (upgrade.gone.iter().filter(applies), upgrade.new.iter().filter(applies));
         let stories = jobs::with_spinner("finding scenarios that end worse", || worse_stories(from, to));
         let stories = stories.into_iter().filter(|story| {
-            let is_alike = story.features.kraft == features.kraft || story.features.kraft && kraft_after;
-            is_alike && features.includes(story.features)
+            let has_same_control_plane =
+                story.features.kraft == features.kraft || story.features.kraft && kraft_after;
+            has_same_control_plane && features.includes(story.features)
         });
         let pairs = || {
             measured(rows_before).zip(measured(&rows)).map(|((it, before), (_, after))| (it, before, after))
@@ -111,28 +111,19 @@ fn in_words(fix: &Fix, behaviour: &str) -> String {
 
 /// Describes the figures of an incident that rise, or those that fall.
 fn differences(incident: Incident, before: &Cost, after: &Cost, rising: bool) -> Option<String> {
-    let figures: [(&str, Figure, bool); 8] = [
-        ("lost records", |cost| cost.records_lost, false),
-        ("skipped records", |cost| cost.records_skipped, false),
-        ("violated properties", |cost| cost.violated.len() as u64, false),
-        ("stuck readers", |cost| cost.stalls.len() as u64, false),
-        ("failed records", |cost| cost.records_failed, false),
-        ("records processed twice", |cost| cost.records_processed_twice, false),
-        ("the longest wait of a producer", Cost::longest_send, true),
-        ("the longest wait of a consumer", Cost::longest_processing, true),
+    let figures = [
+        Compared::count("lost records", |cost| cost.records_lost),
+        Compared::count("skipped records", |cost| cost.records_skipped),
+        Compared::count("violated properties", |cost| cost.violated.len() as u64),
+        Compared::count("stuck readers", |cost| cost.stalls.len() as u64),
+        Compared::count("failed records", |cost| cost.records_failed),
     ];
-    let changed = figures.into_iter().filter_map(|(name, figure, is_time)| {
-        let (before, after) = (figure(before), figure(after));
+    let changed = figures.into_iter().chain(Compared::LEAST_SEVERE).filter_map(|compared| {
+        let [before, after] = [before, after].map(compared.figure);
         let (low, high) = if rising { (before, after) } else { (after, before) };
-        let is_clear = high * 100 > low * (100 + LEAST_PERCENT) && (!is_time || high - low >= LEAST_CHANGE);
-        let text = |value: u64| if is_time { time(value) } else { value.to_string() };
-        is_clear.then(|| {
-            format!(
-                "{name} from {old_value} to {new_value}",
-                old_value = text(before),
-                new_value = text(after)
-            )
-        })
+        let is_clear =
+            high * 100 > low * (100 + LEAST_PERCENT) && (!compared.is_time || high - low >= LEAST_CHANGE);
+        is_clear.then(|| compared.change(before, after))
     });
     let changed: Vec<String> = changed.collect();
     (!changed.is_empty()).then(|| format!("{}: {}", incident.title(), changed.join("; ")))

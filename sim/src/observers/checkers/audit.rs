@@ -16,38 +16,38 @@
 //!
 //! The offset of an unacknowledged `send()` call is unknown. So the audit searches the logs for the value of the call's
 //! first record.
-//!
-//! A run may send a million records, so the `send()` calls are stored only once, in the [`Ledger`]. Consecutive calls
-//! to a partition share one stored result if they ended the same way. [`Records`] combines a call and its result into
-//! an [`Audited`] on demand.
 
+mod records;
+mod released;
 mod removed;
 mod tombstone;
 mod unmatched;
 
 pub use super::memory::log_life::RemovalCause;
 pub use super::unread::{DeletedUnread, MissedTombstone};
+pub(super) use records::AcknowledgedSend;
+pub(crate) use records::{AuditedRecord, RecordFate};
+pub use records::{Records, SendResult};
+pub use released::{Audited, Fate};
 pub use removed::Removed;
 
-use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
-use super::memory::history::{CommittedLog, Deletion, History, Seen, duplicate, find};
+use super::ledger::{Ledger, Names, Outcome, Send};
+use super::memory::committed_log::{CommittedLog, Deletion, Seen, duplicate, find};
+use super::memory::history::History;
 use super::memory::log_life::LogLife;
 use super::memory::reused_offsets::ReusedOffsets;
-use super::memory::shared_list::SharedList;
 use super::memory::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
-use kafka::command::ClientError;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::partition_map::PartitionMap;
+use records::{AuditResult, CachedView, error_of};
 use removed::Ending;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::ops::Deref;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use unmatched::Unmatched;
 
 /// The final state of every record that was sent in a run.
@@ -56,7 +56,8 @@ pub struct Audit {
     /// The final state of each record or batch that an application sent, oldest first.
     pub records: Records,
     /// The records that were lost during the run: a subset of `records`.
-    lost: Vec<Audited>,
+    lost: Vec<AuditedRecord>,
+    pub(crate) lost_view: CachedView,
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
     /// The transactional batches in the leaders' logs, each with the outcome of its transaction.
@@ -70,61 +71,6 @@ pub struct Audit {
     pub(crate) application: Option<super::external::ApplicationAccount>,
 }
 
-/// The final state of every produced record, as a list of [`Audited`]. The list is built when it is first used as a
-/// slice. To iterate without building the list, use [`Records::each`].
-#[derive(Clone, Default, Debug)]
-pub struct Records {
-    sends: SharedList<Send>,
-    /// What happened to the records of each `send()` call, in the same order as `sends`.
-    accounts: Vec<Arc<AuditResult>>,
-    written_out: OnceLock<Vec<Audited>>,
-}
-
-/// The state of a produced record at the end of the run, such as which nodes have a copy.
-#[derive(PartialEq, Debug)]
-struct AuditResult {
-    name: Arc<str>,
-    is_named: bool,
-    /// The name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release. Empty
-    /// if `send()` did not fail.
-    error: &'static str,
-    /// The batch that contains the record, found by searching the logs, if the producer received no offset.
-    found: Option<BatchInfo>,
-    copies: Arc<[Arc<str>]>,
-    fate: Fate,
-    removed: Option<Removed>,
-}
-
-impl Records {
-    /// Returns the final state of each produced record, like [`Records::each`]. If retention or compaction removed a
-    /// record, also returns the details of that removal.
-    pub fn with_removals(&self) -> impl Iterator<Item = (Audited, Option<&Removed>)> {
-        self.each().zip(self.accounts.iter().map(|account| account.removed.as_ref()))
-    }
-
-    /// Returns the final state of each produced record, one by one, without building the whole list.
-    pub fn each(&self) -> impl Iterator<Item = Audited> {
-        self.sends.iter().zip(&self.accounts).map(|(send, account)| Audited::of(send, account))
-    }
-}
-
-impl Deref for Records {
-    type Target = [Audited];
-
-    fn deref(&self) -> &[Audited] {
-        self.written_out.get_or_init(|| self.each().collect())
-    }
-}
-
-impl<'a> IntoIterator for &'a Records {
-    type Item = &'a Audited;
-    type IntoIter = std::slice::Iter<'a, Audited>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.iter()
-    }
-}
-
 /// One or more records that an application was scheduled to produce, but had not sent by the end of the run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NeverSent {
@@ -135,154 +81,6 @@ pub struct NeverSent {
     pub records: u64,
     /// The producer that was scheduled to send these records but never sent them.
     pub producer: NodeId,
-}
-
-/// A record or batch that an application sent. Includes the result of the `send()` call and the state of the records at
-/// the end of the run.
-#[derive(Clone, Debug)]
-pub struct Audited {
-    /// The label by which reports refer to the first sent record: its value if that is short text, and otherwise its
-    /// size.
-    pub name: Arc<str>,
-    /// Whether `name` is the record's value. If false, `name` is the record's size, because the value is too long or is
-    /// not text.
-    pub is_named: bool,
-    /// The number of records that were sent together.
-    pub count: u64,
-    /// The number of `send()` calls that sent these records. To save time, the simulator merges consecutive calls
-    /// whose records go into the same batch.
-    pub sends: u64,
-    /// The partition that the records were sent to.
-    pub partition: TopicPartition,
-    /// The producer that sent the records.
-    pub producer: NodeId,
-    /// The producer's `acks` setting.
-    pub acks: Acks,
-    /// The result that the producer returned to the application: an acknowledgement, an error, or none yet.
-    pub told: Told,
-    /// The batch in the log that contains the sent records, if known.
-    pub batch: Option<BatchInfo>,
-    /// The names of the nodes that have a copy of the record. Consecutive records on the same nodes share one list.
-    pub copies: Arc<[Arc<str>]>,
-    /// The state of the record at the end of the run, such as kept, deleted or lost.
-    pub fate: Fate,
-}
-
-impl Audited {
-    fn of(send: &Send, account: &AuditResult) -> Audited {
-        Audited {
-            name: Arc::clone(&account.name),
-            is_named: account.is_named,
-            count: send.count as u64,
-            sends: send.sends(),
-            partition: send.partition,
-            producer: send.producer,
-            acks: send.acks,
-            told: Told { outcome: send.outcome.clone(), acks: send.acks, error: account.error },
-            batch: send.batch.or(account.found),
-            copies: Arc::clone(&account.copies),
-            fate: account.fate.clone(),
-        }
-    }
-}
-
-/// The result that an application received for a record: an acknowledgement, an error, or none yet. It is converted to
-/// text only on demand, because most results are never printed.
-#[derive(Clone, Debug)]
-pub struct Told {
-    outcome: Outcome,
-    acks: Acks,
-    /// The name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release. Empty
-    /// if `send()` did not fail.
-    error: &'static str,
-}
-
-/// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
-/// Empty if `send()` did not fail.
-fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
-    match send.outcome {
-        Outcome::Open | Outcome::Acked(..) => "",
-        Outcome::Failed(_, ClientError::Disconnected, _) => "NetworkException",
-        Outcome::Failed(_, error, _) => error.name(&nodes.slot(send.producer).era),
-    }
-}
-
-impl Told {
-    /// Returns whether the application's `send()` was acknowledged, failed, or has no result yet.
-    pub fn outcome(&self) -> &Outcome {
-        &self.outcome
-    }
-
-    /// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
-    /// Empty if `send()` did not fail.
-    pub fn error(&self) -> &'static str {
-        self.error
-    }
-}
-
-impl fmt::Display for Told {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let acks = acks_name(self.acks);
-        match self.outcome {
-            Outcome::Open => write!(f, "no acknowledgement or error yet, acks={acks}"),
-            // A request with `acks=0` has no response: it counts as complete once it is sent.
-            Outcome::Acked(at, _) if self.acks == Acks::None => {
-                write!(f, "sent at {time} ms, acks={acks}", time = at.millis())
-            }
-            Outcome::Acked(at, _) => write!(f, "acked at {time} ms, acks={acks}", time = at.millis()),
-            Outcome::Failed(at, _, open) => {
-                let whether_written = if open { "may have been written" } else { "not written" };
-                let (send_error, time) = (self.error, at.millis());
-                write!(f, "{send_error} at {time} ms ({whether_written})")
-            }
-        }
-    }
-}
-
-/// The state of a produced record at the end of the run, such as kept, deleted or lost.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Fate {
-    /// The current leader has the record.
-    Kept,
-    /// The acknowledged batch is gone, but the current leader has a second copy that a producer retry wrote. The value
-    /// is the offset of that copy.
-    Duplicate(Offset),
-    /// Kafka does not guarantee that the record is durable, because it was never acknowledged. This state is also used
-    /// if the simulator does not know which batch in the log contains the record.
-    NotPromised,
-    /// The current leader has the record's batch, but an operator has deleted the first records of that batch. The
-    /// value is the log start offset.
-    KeptFrom(Offset),
-    /// The record was deleted on purpose: by an operator with DeleteRecords, by retention, or by compaction. The value
-    /// is the log start offset. For retention and compaction, [`Records::with_removals`] returns the details.
-    Deleted(Offset),
-    /// An operator deleted the record's topic.
-    TopicDeleted,
-    /// The record belongs to an aborted transaction.
-    Aborted,
-    /// The record belongs to a transaction that is still open.
-    Open,
-    /// The application was told that the record's transaction committed, but the marker at this offset aborted the
-    /// record.
-    Torn(Offset),
-    /// The record is unavailable but not lost. Either its partition has no leader, or the leader's copy of the record
-    /// is damaged. Other replicas have the record and may be elected leader.
-    Waiting,
-    /// The record was acknowledged, but the partition no longer has it.
-    Lost {
-        /// The configuration or fault that makes the loss expected rather than a bug, such as `acks=1`,
-        /// `unclean-election` or `power-loss`. `None` if nothing allows the loss.
-        declared: Option<&'static str>,
-        /// Text for the report of a lost record: which broker removed the record from its log, when and why.
-        how: String,
-    },
-}
-
-impl Fate {
-    /// Returns whether the current leader has the record or a duplicate of it.
-    pub fn is_kept(&self) -> bool {
-        matches!(self, Fate::Kept | Fate::KeptFrom(_) | Fate::Duplicate(_))
-    }
 }
 
 impl Audit {
@@ -318,12 +116,12 @@ impl Audit {
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(committed_log, last, nodes, place, &mut disks));
             }
-            let life = history.lives.get(send.partition);
+            let cleanup = history.lives.get(send.partition);
             let mut removed = None;
             let mut account = AuditResult {
                 name: committed_log
                     .filter(|_| send.record == RecordName::Tombstone && is_listed(send, ledger))
-                    .and_then(|committed_log| tombstone::name(committed_log, life, send, on_disk))
+                    .and_then(|committed_log| tombstone::name(committed_log, cleanup, send, on_disk))
                     .unwrap_or_else(|| names.of(send)),
                 is_named: is_listed(send, ledger),
                 error: error_of(send, nodes),
@@ -331,13 +129,13 @@ impl Audit {
                 fate: match committed_log {
                     Some(committed_log) if found.is_none() && ledger.was_never_appended(send) => {
                         let unmatched = unmatched.get_or_insert_with(send.partition, || {
-                            Unmatched::of(committed_log, life, ledger, nodes)
+                            Unmatched::of(committed_log, cleanup, ledger, nodes)
                         });
                         removed = unmatched
                             .take_expired(send)
                             .map(|removal| Removed::of(removal, send.count as u64, nodes));
                         if removed.is_some() {
-                            Fate::Deleted(committed_log.deleted)
+                            RecordFate::Expired(committed_log.deleted)
                         } else {
                             unmatched.fate_of(send, is_listed(send, ledger))
                         }
@@ -348,8 +146,8 @@ impl Audit {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let last = send.last_batch().or(found);
                         let mut fate = fate(committed_log, &history.reused, send, last, nodes, &copies);
-                        if let (Some(life), Some(last)) = (life, last) {
-                            removed = Ending { committed_log, life, ledger, nodes }.removed(
+                        if let (Some(cleanup), Some(last)) = (cleanup, last) {
+                            removed = Ending { committed_log, cleanup, ledger, nodes }.removed(
                                 send,
                                 last,
                                 &mut fate,
@@ -358,7 +156,7 @@ impl Audit {
                         }
                         disks.in_transaction(committed_log, send, fate, ledger)
                     }
-                    None => Fate::NotPromised,
+                    None => RecordFate::NotPromised,
                 },
                 copies: {
                     if named.0 != copies {
@@ -369,7 +167,7 @@ impl Audit {
                 },
                 removed,
             };
-            if send.is_external() && matches!(account.fate, Fate::Lost { .. } | Fate::Torn(_)) {
+            if send.is_external() && matches!(account.fate, RecordFate::Lost { .. } | RecordFate::Torn(_)) {
                 account.name = send.name();
             }
             // The final state of a sent record (`AuditResult`) nearly always equals that of the previous record in the
@@ -384,13 +182,8 @@ impl Audit {
             }
         });
         let accounts = accounts.collect();
-        let records = Records { sends: ledger.all_sends(), accounts, written_out: OnceLock::new() };
-        let lost = records
-            .sends
-            .iter()
-            .zip(&records.accounts)
-            .filter(|(_, account)| matches!(account.fate, Fate::Lost { .. }));
-        let lost = lost.map(|(send, account)| Audited::of(send, account)).collect();
+        let records = Records::new(ledger.all_sends(), accounts);
+        let lost = records.find_lost();
         let written =
             if ledger.transactions.are_possible() { written(history, on_disk) } else { Written::new() };
         Audit { records, lost, written, ..Audit::default() }
@@ -406,9 +199,9 @@ impl Audit {
     }
 
     /// Returns the lost records, each with the setting or fault that allows the loss (such as `acks=1`), if any.
-    pub fn lost(&self) -> impl Iterator<Item = (&Audited, Option<&'static str>)> {
+    pub(crate) fn losses(&self) -> impl Iterator<Item = (&AuditedRecord, Option<&'static str>)> {
         self.lost.iter().filter_map(|record| match record.fate {
-            Fate::Lost { declared, .. } => Some((record, declared)),
+            RecordFate::Lost { declared, .. } => Some((record, declared)),
             _ => None,
         })
     }
@@ -431,10 +224,10 @@ struct Disks<'a> {
 impl Disks<'_> {
     /// Returns whether the batch can be read from the node's disk.
     fn hold(&mut self, node: NodeId, partition: TopicPartition, batch: &BatchInfo) -> bool {
-        let (read, life) = (self.read, self.history.lives.get(partition));
+        let (read, cleanup) = (self.read, self.history.lives.get(partition));
         let log = self.logs.entry((node, partition)).or_insert_with(|| {
             let mut log: Vec<BatchInfo> =
-                read(node, partition).iter().map(|batch| original(batch, life)).collect();
+                read(node, partition).iter().map(|batch| original(batch, cleanup)).collect();
             log.sort_by_key(|held| held.base_offset);
             log
         });
@@ -448,13 +241,15 @@ impl Disks<'_> {
         &mut self,
         committed_log: &CommittedLog,
         send: &Send,
-        fate: Fate,
+        fate: RecordFate,
         ledger: &Ledger,
-    ) -> Fate {
+    ) -> RecordFate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
         };
-        let Some(leader) = committed_log.current_leader().filter(|_| fate == Fate::Kept) else { return fate };
+        let Some(leader) = committed_log.current_leader().filter(|_| fate == RecordFate::Kept) else {
+            return fate;
+        };
         let read = self.read;
         let decided = self.decided.entry(send.partition).or_insert_with(|| {
             let log = read(committed_log.replicas[leader].node, send.partition);
@@ -467,17 +262,25 @@ impl Disks<'_> {
             };
             log.iter().filter_map(named).collect()
         });
-        let is_cleaned =
-            self.history.lives.get(send.partition).is_some_and(|life| life.cleaned.contains_key(&batch));
+        let is_cleaned = self
+            .history
+            .lives
+            .get(send.partition)
+            .is_some_and(|cleanup| cleanup.cleaned.contains_key(&batch));
         match decided.get(&batch.base_offset) {
             // The acknowledged record is lost, because the log has a different record at its offset. The broker never
             // appended the record's batch: it mistook that batch for a duplicate of another, delayed batch.
             Some((_, names)) if send.is_named() && !is_cleaned && !names.contains(&send.record) => {
-                Fate::Lost { declared: None, how: "a different record is at this record's offset".to_owned() }
+                RecordFate::Lost {
+                    declared: None,
+                    how: "a different record is at this record's offset".to_owned(),
+                }
             }
-            Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => Fate::Torn(*marker),
-            Some((Decided::Aborted(_), _)) => Fate::Aborted,
-            Some((Decided::Open, _)) => Fate::Open,
+            Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => {
+                RecordFate::Torn(*marker)
+            }
+            Some((Decided::Aborted(_), _)) => RecordFate::Aborted,
+            Some((Decided::Open, _)) => RecordFate::Open,
             Some((Decided::Committed(_), _)) | None => fate,
         }
     }
@@ -491,12 +294,12 @@ impl Disks<'_> {
         if send.batch.is_some() || !is_listed(send, ledger) {
             return None;
         }
-        let (read, life) = (self.read, self.history.lives.get(send.partition));
+        let (read, cleanup) = (self.read, self.history.lives.get(send.partition));
         let named = self.named.entry(send.partition).or_insert_with(|| {
             let mut named: BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>> = BTreeMap::new();
             for node in committed_log.replicas.iter().map(|seen| seen.node) {
                 for batch in read(node, committed_log.partition) {
-                    let held = (node, original(&batch, life));
+                    let held = (node, original(&batch, cleanup));
                     names_in(&batch).into_iter().for_each(|name| named.entry(name).or_default().push(held));
                 }
             }
@@ -514,7 +317,7 @@ impl Disks<'_> {
 }
 
 /// Returns whether the end-of-run report lists a `send()` call individually, by the value of its first record. Two
-/// kinds of record are counted instead of listed: records from a load generator (workload), and tombstones if more than
+/// kinds of record are counted instead of listed: records from a workload, and tombstones if more than
 /// `MOST_TOMBSTONES` were sent to their topic.
 fn is_listed(send: &Send, ledger: &Ledger) -> bool {
     const MOST_TOMBSTONES: u32 = 8;
@@ -526,9 +329,9 @@ fn is_listed(send: &Send, ledger: &Ledger) -> bool {
 
 /// Returns the offsets, CRC and other metadata that `batch` had when the leader appended it. Compaction may have
 /// rewritten the batch since then.
-fn original(batch: &RecordBatch, life: Option<&LogLife>) -> BatchInfo {
+fn original(batch: &RecordBatch, cleanup: Option<&LogLife>) -> BatchInfo {
     let stored = BatchInfo::of(&batch.header);
-    life.map_or(stored, |life| life.original(&stored))
+    cleanup.map_or(stored, |cleanup| cleanup.original(&stored))
 }
 
 /// Returns the names of the records in a batch, omitting records that have no name. A record's name is its value, if
@@ -576,41 +379,41 @@ fn fate(
     batch: Option<BatchInfo>,
     nodes: &Nodes,
     copies: &[NodeId],
-) -> Fate {
+) -> RecordFate {
     if send.is_deleted {
-        return Fate::TopicDeleted;
+        return RecordFate::TopicDeleted;
     }
     let (Outcome::Acked(..), Some(batch)) = (&send.outcome, batch) else {
-        return Fate::NotPromised;
+        return RecordFate::NotPromised;
     };
     let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
     if committed_log.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node))
     {
-        return Fate::TopicDeleted;
+        return RecordFate::TopicDeleted;
     }
     // A record below the log start offset counts as deleted, even if its bytes are still on disk. The record counts as
     // kept if a crash has lowered the log start offset and so restored it.
     let start = leader.map_or(committed_log.deleted, |leader| leader.start).min(committed_log.ordered);
     // A new record at a reused offset was not meant by the earlier request to delete that offset.
-    let is_lost_anew = reused.has_lost_new_batch(committed_log, &batch);
+    let is_new_and_lost = reused.has_lost_new_batch(committed_log, &batch);
     match leader {
-        _ if start > batch.last_offset && is_lost_anew => {}
-        _ if start > batch.last_offset => return Fate::Deleted(start),
+        _ if start > batch.last_offset && is_new_and_lost => {}
+        _ if start > batch.last_offset => return RecordFate::Deleted(start),
         Some(leader) if copies.contains(&leader.node) && start > batch.base_offset => {
-            return Fate::KeptFrom(start);
+            return RecordFate::KeptFrom(start);
         }
-        Some(leader) if copies.contains(&leader.node) => return Fate::Kept,
+        Some(leader) if copies.contains(&leader.node) => return RecordFate::Kept,
         Some(leader) => {
             if let Some(other) = duplicate(&leader.batches, &batch) {
-                return Fate::Duplicate(other.base_offset);
+                return RecordFate::Duplicate(other.base_offset);
             }
             // A record whose copy on the leader is damaged does not count as lost while another replica has an intact
             // copy. That replica may be elected leader later.
             if has_damaged_copy(committed_log, leader, &batch) && !copies.is_empty() {
-                return Fate::Waiting;
+                return RecordFate::Waiting;
             }
         }
-        None if !copies.is_empty() => return Fate::Waiting,
+        None if !copies.is_empty() => return RecordFate::Waiting,
         None => {}
     }
     let earlier = reused
@@ -618,8 +421,8 @@ fn fate(
         .filter(|reuse| reuse.had_deleted(&batch))
         .map(|reuse| reuse.offsets.end);
     let deleted = earlier.fold(committed_log.deleted, Offset::max).min(committed_log.ordered);
-    if deleted > batch.last_offset && !is_lost_anew {
-        return Fate::Deleted(deleted);
+    if deleted > batch.last_offset && !is_new_and_lost {
+        return RecordFate::Deleted(deleted);
     }
     let declared = match send.acks {
         Acks::None => Some("acks=0"),
@@ -657,5 +460,5 @@ fn fate(
         _ if copies.is_empty() => "no replica has the record".to_owned(),
         _ => "the current leader never had the record's batch".to_owned(),
     };
-    Fate::Lost { declared, how }
+    RecordFate::Lost { declared, how }
 }

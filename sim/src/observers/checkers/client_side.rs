@@ -14,7 +14,8 @@
 //! A duplicate is not detected if the producer gave it new sequence numbers.
 
 use super::ledger::{Outcome, Send};
-use super::memory::history::{History, find};
+use super::memory::committed_log::find;
+use super::memory::history::History;
 use super::memory::transactions::End;
 use super::{Checks, Violation};
 use crate::base::facts::{Handed, LifeEvent};
@@ -166,8 +167,8 @@ impl ClientSide {
         }
     }
 
-    pub(super) fn on_process_event(&mut self, node: NodeId, life: LifeEvent) {
-        if life != LifeEvent::DiskDamaged {
+    pub(super) fn on_process_event(&mut self, node: NodeId, process_event: LifeEvent) {
+        if process_event != LifeEvent::DiskDamaged {
             self.forget(node, |_| true);
         }
     }
@@ -214,8 +215,8 @@ impl ClientSide {
                 for batch in batches {
                     let base = batch.header.base_offset;
                     let is_compacted = || {
-                        history.lives.get(*partition).is_some_and(|life| {
-                            life.first_not_cleaned(next.max(life.retained_from), base).is_none()
+                        history.lives.get(*partition).is_some_and(|cleanup| {
+                            cleanup.first_not_cleaned(next.max(cleanup.retained_from), base).is_none()
                         })
                     };
                     if base > next && !is_compacted() {
@@ -250,7 +251,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let mut all: BTreeMap<Kind, Found> = BTreeMap::new();
     let own = history.partitions().filter(|partition| !is_internal(partition.topic.name()));
     let is_only_one = own.take(2).count() == 1;
-    let mut tell = |kind, (partition, offset): (TopicPartition, Offset), send: Option<&Send>, by_loss| {
+    let mut report = |kind, (partition, offset): (TopicPartition, Offset), send: Option<&Send>, by_loss| {
         let name = match send {
             Some(send) if send.is_named() || is_only_one => send.called_at(offset),
             // In the report, identify the record by partition and offset. An offset alone is ambiguous when there are
@@ -262,7 +263,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
         found.insert((send.map(|send| send.id), partition, offset), (name, by_loss));
     };
     for (kind, partition, offset) in client_side.found.iter() {
-        tell(*kind, (*partition, *offset), None, false);
+        report(*kind, (*partition, *offset), None, false);
     }
     // Group the offsets of the batches that consumers have read by partition and by CRC. A CRC with several offsets may
     // indicate a duplicate batch.
@@ -278,7 +279,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             // Report a duplicate only if the copies came from the same `send()` call. Different calls can produce
             // identical batches.
             if sends.windows(2).all(|pair| pair[0].id == pair[1].id) {
-                tell(Kind::Duplicate, (*partition, offsets[1]), sends.first().copied(), false);
+                report(Kind::Duplicate, (*partition, offsets[1]), sends.first().copied(), false);
             }
         }
     }
@@ -287,13 +288,13 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     // Several producers can share the `client.id` of an external client, so its batches have no common order.
     for send in ledger.sends().filter(|send| !send.is_external()) {
         let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
-        let mut tell = |kind, named, by_loss| {
+        let mut report = |kind, named, by_loss| {
             (0..send.sends() as i64)
-                .for_each(|more| tell(kind, (send.partition, offset + more), named, by_loss));
+                .for_each(|more| report(kind, (send.partition, offset + more), named, by_loss));
         };
         let before = last.entry((send.producer, send.partition, send.is_deleted)).or_insert((offset, send));
         if offset < before.0 {
-            tell(Kind::NonmonotonicSend, Some(send), gone.has(before.1));
+            report(Kind::NonmonotonicSend, Some(send), gone.has(before.1));
         }
         if offset >= before.0 {
             *before = (offset, send);
@@ -304,7 +305,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             continue;
         }
         let is_removed =
-            |batch| history.lives.get(send.partition).is_some_and(|life| life.has_touched(&batch));
+            |batch| history.lives.get(send.partition).is_some_and(|cleanup| cleanup.has_touched(&batch));
         if is_read(send, read) || send.batch.is_some_and(is_removed) {
             continue;
         }
@@ -312,10 +313,10 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             send.batch.is_some_and(|own| own.crc != *crc && offsets.contains(&own.base_offset))
         };
         if read.iter().any(at_its_place) {
-            tell(Kind::InconsistentOffsets, None, false);
+            report(Kind::InconsistentOffsets, None, false);
         }
         let is_passed = offset < client_side.read_to[&send.partition];
-        tell(if is_passed { Kind::LostWrite } else { Kind::Unseen }, Some(send), gone.has(send));
+        report(if is_passed { Kind::LostWrite } else { Kind::Unseen }, Some(send), gone.has(send));
     }
     let anomaly = |(kind, found): (Kind, Found)| {
         let by_loss = found.values().filter(|(_, by_loss)| *by_loss).count();

@@ -8,7 +8,8 @@
 //!    checked.
 
 use super::ledger::{Ledger, Outcome, Send};
-use super::memory::history::{CommittedLog, History, holding};
+use super::memory::committed_log::{CommittedLog, holding};
+use super::memory::history::History;
 use super::properties::no_silent_gap::is_committed;
 use super::properties::{committed_read, fenced_producer, read_below_high_watermark};
 use super::{Checks, Context, Finding};
@@ -20,20 +21,19 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
-/// The partitions that were deleted with their topic during the last simulation event, and the responses that clients
-/// received from a deleted topic during that event.
+/// The partitions that were deleted with their topic during the last event, and the responses that clients received
+/// from a deleted topic during that event.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Deletions {
-    /// The partitions that were removed in the last simulation event because their topic was deleted.
+    /// The partitions that were removed in the last event because their topic was deleted.
     pub partitions: Vec<TopicPartition>,
-    /// The client results (such as polled records or acknowledgements) that came from a deleted topic in this
-    /// simulation event. Each number is an index into the event's list of `Delivery` values.
+    /// The client results (such as polled records or acknowledgements) that came from a deleted topic in this event.
+    /// Each number is an index into the event's list of `Delivery` values.
     pub deliveries: Vec<usize>,
 }
 
 impl Checks {
-    /// Makes every property checker discard its state for the partitions whose topic was deleted in the current
-    /// simulation event.
+    /// Makes every property checker discard its state for the partitions whose topic was deleted in the current event.
     pub(super) fn forget_deleted_topics(&mut self, nodes: &Nodes) {
         self.deletions = Deletions::default();
         let version = nodes.control_plane().partition_states_version();
@@ -140,7 +140,7 @@ pub(super) fn is_of_deleted_topic(
             // completes all calls in a batch together.
             let shares_batch = |other: &Send| {
                 other.producer == send.producer
-                    && matches!(other.outcome, Outcome::Acked(told, _) if told == at)
+                    && matches!(other.outcome, Outcome::Acked(acked_at, _) if acked_at == at)
             };
             let batch = committed_log.replica_of(*broker).and_then(|seen| holding(&seen.batches, *offset));
             let is_in_new_log =

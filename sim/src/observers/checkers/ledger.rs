@@ -8,19 +8,18 @@
 //! v2 store each record as a separate log entry. The call's other records are then the following entries with the same
 //! timestamp. With `acks=0` the producer receives no offset, so `unanswered.rs` finds the batch by its CRC.
 
-mod deprecated;
 mod external;
+mod names;
 
-#[allow(deprecated, reason = "the name is part of the released API")]
-pub use deprecated::FirstValue;
 pub(super) use external::{Acknowledged, FIRST_EXTERNAL};
+pub(super) use names::Names;
 
-use super::memory::history::{Committed, CommittedLog, History, holding};
+use super::memory::committed_log::holding;
+use super::memory::history::History;
 use super::memory::shared_list::SharedList;
 use super::memory::transactions::Transactions;
 use super::unanswered::Unanswered;
 use crate::base::facts::Handed;
-use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
 use kafka::broker::view::Role;
@@ -76,8 +75,8 @@ pub struct Send {
     order: Arc<Order>,
 }
 
-/// The parameters of a `send()` call. All calls that one load generator (workload) makes have the same parameters, and
-/// share one instance of this struct.
+/// The parameters of a `send()` call. All calls that one workload makes have the same parameters, and share one
+/// instance of this struct.
 #[derive(PartialEq, Debug)]
 pub struct Order {
     /// The producer that sends the records.
@@ -156,25 +155,6 @@ impl Send {
         match self.outcome {
             Outcome::Open => now.min(self.orphaned_at).since(self.at),
             Outcome::Acked(at, _) | Outcome::Failed(at, ..) => at.since(self.at),
-        }
-    }
-}
-
-/// A cache for the labels by which reports refer to sent records. Consecutive records that are labelled with the same
-/// size, such as "100 bytes", share one string.
-#[derive(Default)]
-pub(super) struct Names {
-    sized: Option<(usize, Arc<str>)>,
-}
-
-impl Names {
-    /// Returns the label for the first record of a `send()` call: the record's value if that is short text, and
-    /// otherwise its size.
-    pub(super) fn of(&mut self, send: &Send) -> Arc<str> {
-        match (&send.record, &self.sized) {
-            (RecordName::Bytes(size), Some((known, name))) if size == known => Arc::clone(name),
-            (RecordName::Bytes(size), _) => Arc::clone(&self.sized.insert((*size, send.record.text())).1),
-            _ => send.name(),
         }
     }
 }
@@ -300,7 +280,7 @@ impl Ledger {
 
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, at: Time, history: &History) {
         match delivery {
-            Delivery::Transaction { call, result } => self.transactions.on_told(node, *call, *result),
+            Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
                 let batch = base_offset.and_then(|offset| {
                     let committed_log = history.get(*partition)?;
@@ -450,7 +430,7 @@ impl Ledger {
 
     /// Marks the pending `send()` calls of a producer whose process has ended: they will never get a result.
     pub(super) fn on_end(&mut self, producer: NodeId, now: Time) {
-        if !self.producers.contains_key(&producer) {
+        if !self.is_producer(producer) {
             return;
         }
         self.transactions.on_end(producer);
@@ -578,9 +558,9 @@ impl Ledger {
     /// Returns the longest wait for the result of a `send()` call to this partition, including calls that still wait at
     /// `now`.
     pub fn longest_wait(&self, partition: TopicPartition, now: Time) -> Micros {
-        let told = self.longest.get(&partition).copied().unwrap_or_default();
+        let completed = self.longest.get(&partition).copied().unwrap_or_default();
         let open = self.open().filter(|send| send.partition == partition);
-        open.map(|send| send.waited(now)).fold(told, Micros::max)
+        open.map(|send| send.waited(now)).fold(completed, Micros::max)
     }
 
     /// Returns the longest wait for the result of any `send()` call, and that call's partition.
@@ -610,6 +590,10 @@ impl Ledger {
         self.producers.get(&send.producer).is_some_and(|terms| send.waited(now) <= terms.max_block)
     }
 
+    pub(crate) fn is_producer(&self, node: NodeId) -> bool {
+        self.producers.contains_key(&node)
+    }
+
     pub(super) fn is_idempotent(&self, producer: NodeId) -> bool {
         self.producers.get(&producer).is_some_and(|terms| terms.is_idempotent)
     }
@@ -632,48 +616,6 @@ impl Ledger {
             known.get(known.partition_point(|(offset, crc, _)| (*offset, *crc) < key))?;
         if (*offset, *crc) == key { self.get(*send) } else { None }
     }
-
-    /// Returns a label that identifies a batch in reports: the value that the scenario gave to the batch's first
-    /// record, or else the batch's offset.
-    pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
-        match self.send_of(partition, batch) {
-            Some(send) => match send.rest().iter().position(|own| own == batch) {
-                Some(index) => format!(
-                    "record {number} of the send() call that starts with {first_record}",
-                    number = index + 2,
-                    first_record = send.name()
-                ),
-                None => send.called_at(batch.base_offset),
-            },
-            None => format!("the record at offset {offset}", offset = batch.base_offset),
-        }
-    }
-
-    /// Returns the start of a violation message, which names a committed batch and says when it was acknowledged or
-    /// committed.
-    pub fn promise(&self, committed_log: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
-        let batch = &committed.batch;
-        let partition_and_offset = format!(
-            "{partition} offset {offset}",
-            partition = committed_log.partition,
-            offset = batch.base_offset
-        );
-        match self.send_of(committed_log.partition, batch).map(|send| (send, &send.outcome)) {
-            Some((send, Outcome::Acked(at, _))) => format!(
-                "{record} ({partition_and_offset}), acked at {time} ms with acks={acks}",
-                record = self.name(committed_log.partition, batch),
-                time = at.millis(),
-                acks = acks_name(send.acks)
-            ),
-            _ => format!(
-                "{record} ({partition_and_offset}), committed at {time} ms when the high watermark of {leader} \
-                 passed it",
-                record = self.name(committed_log.partition, batch),
-                time = committed.at.millis(),
-                leader = nodes.name(committed.by)
-            ),
-        }
-    }
 }
 
 /// Returns the value of the `acks` setting as it is written in a configuration.
@@ -683,10 +625,4 @@ pub fn acks_name(acks: Acks) -> &'static str {
         Acks::Leader => "1",
         Acks::All => "all",
     }
-}
-
-/// Returns the value of a record if the value can serve as the record's name in reports. Otherwise returns the size of
-/// the value.
-pub fn name_of(value: &[u8]) -> Arc<str> {
-    RecordName::of(Some(value)).text()
 }

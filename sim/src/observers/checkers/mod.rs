@@ -12,10 +12,10 @@
 //! A run is checked as follows:
 //!
 //! 1. After every event the simulation kernel reports which replicas changed ([`Observed::marks`]).
-//! 2. [`history`] compares each changed replica with its last observed state and produces a [`history::Change`]. The
-//!    change describes appends, truncations, and changes of the high watermark and the role. [`history`] also updates
-//!    each partition's committed log ([`committed_log`]), which lists the records that a leader's high watermark has
-//!    passed.
+//! 2. [`memory::history`] compares each changed replica with its last observed state and produces a
+//!    [`memory::history::Change`]. The change describes appends, truncations, and changes of the high watermark and the
+//!    role. [`memory::history`] also updates each partition's committed log ([`memory::committed_log`]), which lists
+//!    the records that a leader's high watermark has passed.
 //! 3. Every checker inspects the change through a read-only view of the node, and reports each problem as a
 //!    [`Finding`].
 //! 4. The first finding for each property, partition and offset becomes a [`Violation`]. The run continues.
@@ -47,6 +47,7 @@ mod unread;
 use crate::base::facts::{EventId, Handed, LifeEvent, Observed};
 use crate::base::nodes::{Nodes, Process};
 use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
+use from_scratch::full;
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
 use kafka::era::{Era, Release};
@@ -54,11 +55,13 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Time;
 use ledger::Ledger;
-use memory::history::{CommittedLog, History};
+use memory::committed_log::CommittedLog;
+use memory::history::History;
+use memory::{clocks, groups_seen, quorum_seen};
+use properties::*;
 use replica_change::{check_change, recheck_isr_members};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use {from_scratch::*, memory::*, properties::*};
 
 /// The kind of a property: a guarantee to users, a protocol invariant, or a liveness condition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -77,7 +80,7 @@ pub enum PropertyKind {
 pub struct PropertyInfo {
     /// The property's index in [`PROPERTIES`].
     pub number: usize,
-    /// The property's name in scenario files and in the printed output of a run.
+    /// The property's name in scenario files and in the story.
     pub name: &'static str,
     /// One sentence that states the property.
     pub claim: &'static str,
@@ -183,7 +186,7 @@ pub struct Finding {
     /// The offset in the partition at which the checker found the violation.
     pub offset: Offset,
     /// The lines of the report that explains the violation to the user: what Kafka had guaranteed and when, what
-    /// happened instead, and which behaviour of the simulated Kafka release caused the violation.
+    /// happened instead, and which rule caused the violation.
     pub report: Vec<String>,
 }
 
@@ -208,7 +211,7 @@ pub struct Violation {
 pub struct Context<'a> {
     /// The current virtual time.
     pub at: Time,
-    /// The simulation event that is being checked.
+    /// The event that is being checked.
     pub event: EventId,
     /// All nodes of the cluster, including clients.
     pub nodes: &'a Nodes,
@@ -216,7 +219,7 @@ pub struct Context<'a> {
     pub ledger: &'a Ledger,
     /// Whether each property is checked, indexed by `PropertyInfo::number`.
     force: &'a [bool],
-    /// The violations that the property checkers have reported so far while checking the current simulation event.
+    /// The violations that the property checkers have reported so far while checking the current event.
     findings: &'a mut Vec<Finding>,
 }
 
@@ -262,8 +265,10 @@ impl Context<'_> {
 #[derive(Clone)]
 pub struct Checks {
     force: Arc<[bool]>,
+    /// The properties that are not checked because only some of the releases in the run guarantee them.
+    release_dependent: Arc<BTreeSet<&'static str>>,
     on: bool,
-    /// The replicas that the last simulation event deleted, or whose role, ISR or `min.insync.replicas` it changed.
+    /// The replicas that the last event deleted, or whose role, ISR or `min.insync.replicas` it changed.
     pub(crate) turned: Vec<(NodeId, TopicPartition)>,
     /// The last observed state of every replica, and the committed log of every partition.
     pub history: History,
@@ -299,6 +304,7 @@ impl Default for Checks {
     fn default() -> Self {
         Checks {
             force: vec![true; PROPERTIES.len()].into(),
+            release_dependent: Arc::default(),
             on: false,
             turned: Vec::new(),
             history: History::default(),
@@ -337,6 +343,12 @@ impl Checks {
     /// `in_force` names further properties to check. Kafka need not guarantee these with this cluster's broker releases
     /// or client settings.
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
+        let (ledger, clocks) = (Ledger::new(spec, in_force), clocks::Clocks::new(spec.epoch_millis));
+        Checks { force: Checks::checked_in(spec, in_force), on: true, ledger, clocks, ..Checks::default() }
+    }
+
+    /// Returns whether each property is checked in a cluster, indexed by [`PropertyInfo::number`].
+    fn checked_in(spec: &WorldSpec, in_force: &[String]) -> Arc<[bool]> {
         let eras: Vec<&Era> =
             spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| &node.era).collect();
         let is_idempotent =
@@ -347,14 +359,16 @@ impl Checks {
                 || (once && info.name == exactly_once_append::INFO.name)
                 || eras.iter().all(|era| era.release.is_in(&[(info.since, Release::NEXT)]))
         });
-        let (ledger, clocks) = (Ledger::new(spec, in_force), clocks::Clocks::new(spec.epoch_millis));
-        Checks { force: force.collect(), on: true, ledger, clocks, ..Checks::default() }
+        force.collect()
     }
 
-    /// Stops checking the protocol invariants that are newer than a broker in `spec`, after a downgrade.
+    /// Stops checking the protocol invariants that are newer than a broker in `spec`, after a downgrade. An upgrade
+    /// adds none, because the logs still have what the earlier release wrote.
     pub(crate) fn keep_only_those_of(&mut self, spec: &WorldSpec, in_force: &[String]) {
-        let other = Checks::new(spec, in_force);
-        self.force = self.force.iter().zip(other.force.iter()).map(|(own, other)| *own && *other).collect();
+        let other = Checks::checked_in(spec, in_force);
+        let differing = PROPERTIES.iter().filter(|info| self.force[info.number] != other[info.number]);
+        Arc::make_mut(&mut self.release_dependent).extend(differing.map(|info| info.name));
+        self.force = self.force.iter().zip(other.iter()).map(|(own, other)| *own && *other).collect();
     }
 
     /// Creates a `Checks` that checks no property and only records what producers sent.
@@ -394,7 +408,7 @@ impl Checks {
         self.clocks.on_change(node);
     }
 
-    /// Checks the properties against what the last simulation event changed. Returns quickly if nothing changed.
+    /// Checks the properties against what the last event changed. Returns quickly if nothing changed.
     pub fn observe(&mut self, observed: Observed<'_>, nodes: &Nodes) {
         self.turned.clear();
         if !self.on {
@@ -438,7 +452,7 @@ impl Checks {
         if self.on { !self.turned.is_empty() } else { !observed.marks.is_empty() }
     }
 
-    /// Checks the properties after one simulation event.
+    /// Checks the properties after one event.
     ///
     /// The results that clients returned to their applications during the event are passed in two forms. In `received`
     /// they are unchanged. In `observed`, each batch that compaction has rewritten has its original header.
@@ -466,18 +480,18 @@ impl Checks {
         }
         self.forget_deleted_topics(nodes);
         if let Some((node, Process::Broker(broker))) = observed.ended {
-            for (_, partition) in observed.marks.iter().filter(|(marked, _)| *marked == node) {
-                self.history.on_last_mark(node, *partition, broker, nodes, observed.at);
+            for (_, partition) in observed.marks.iter().filter(|(changed, _)| *changed == node) {
+                self.history.on_last_change(node, *partition, broker, nodes, observed.at);
             }
             self.history.on_broker_exit(node, broker);
         }
-        for (node, life) in observed.lives {
-            self.history.on_process_event(*node, *life, nodes);
-            self.client_side.on_process_event(*node, *life);
-            if matches!(life, LifeEvent::Ended | LifeEvent::LostPower) {
+        for (node, process_event) in observed.lives {
+            self.history.on_process_event(*node, *process_event, nodes);
+            self.client_side.on_process_event(*node, *process_event);
+            if matches!(process_event, LifeEvent::Ended | LifeEvent::LostPower) {
                 self.ledger.on_end(*node, nodes.now);
             }
-            if *life != LifeEvent::DiskDamaged {
+            if *process_event != LifeEvent::DiskDamaged {
                 self.no_silent_gap.on_process_event(*node);
                 self.reset_for_cause.on_process_event(*node);
                 self.consumption.on_process_event(*node);
@@ -500,9 +514,9 @@ impl Checks {
             ..
         } = self;
         accepted_requests.observe(history, &mut Context { at, event, nodes, ledger, force, findings });
-        for (node, life) in observed.lives {
+        for (node, process_event) in observed.lives {
             let mut context = Context { at, event, nodes, ledger, force, findings };
-            at_least_once.on_process_event(*node, *life, groups, history, &mut context);
+            at_least_once.on_process_event(*node, *process_event, groups, history, &mut context);
         }
 
         if history.states_version != nodes.control_plane().partition_states_version()
@@ -532,12 +546,12 @@ impl Checks {
         for (node, partition) in observed.marks {
             let mut context = Context { at, event, nodes, ledger, force, findings };
             if partition.topic.name() == OFFSETS_TOPIC {
-                coordinator_loads::on_mark(*node, *partition, groups, history, &mut context);
-                groups.on_mark(*node, *partition, nodes, at);
+                coordinator_loads::on_replica_changed(*node, *partition, groups, history, &mut context);
+                groups.on_replica_changed(*node, *partition, nodes, at);
                 at_least_once.on_commits(groups, history, &mut context);
             }
             let Some((change, view, committed_log, ever_deleted)) =
-                history.on_mark(*node, *partition, nodes, at)
+                history.on_replica_changed(*node, *partition, nodes, at)
             else {
                 turned.push((*node, *partition));
                 stopped_in_turn::on_deletion(history.committed_log_mut(*partition), &mut context);
@@ -619,8 +633,8 @@ impl Checks {
         findings: &mut Vec<Finding>,
     ) {
         let Checks { force, history, ledger, quorum, unfenced_isr, .. } = self;
-        for (node, life) in observed.lives {
-            quorum.on_process_event(*node, *life, nodes);
+        for (node, process_event) in observed.lives {
+            quorum.on_process_event(*node, *process_event, nodes);
         }
         if observed.controller.is_none() {
             return;

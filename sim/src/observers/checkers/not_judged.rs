@@ -5,9 +5,10 @@
 //! differ from Kafka's defaults.
 //!
 //! The property `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
+//! After an upgrade or a downgrade, the invariants that only one of the releases has are listed for every partition.
 
 use super::Checks;
-use super::memory::history::CommittedLog;
+use super::memory::committed_log::CommittedLog;
 use super::memory::log_life::LogLife;
 use super::properties::{compacted_replicas_agree, compaction_keeps_latest, isr_refills, retention_allows};
 use crate::base::nodes::Nodes;
@@ -21,7 +22,7 @@ const DEFAULT_RETENTION: Micros = Micros::from_millis(7 * 24 * 3_600_000);
 
 const NOTHING_COMPACTED: &str = "compaction removed no records";
 
-/// A property (a guarantee that the simulator verifies) that a run did not check in one partition.
+/// A property that a run did not check in one partition.
 pub(crate) struct NotJudged {
     /// The name of the property.
     pub property: &'static str,
@@ -41,7 +42,7 @@ impl Checks {
             .filter(|committed_log| !is_internal(committed_log.partition.topic.name()))
         {
             let partition = committed_log.partition;
-            let life = self.history.lives.get(partition).unwrap_or(&untouched);
+            let cleanup = self.history.lives.get(partition).unwrap_or(&untouched);
             let replicas = nodes.brokers().filter_map(|(_, broker)| nodes.replica(broker, partition));
             let configs: Vec<&TopicConfig> = replicas.map(|view| view.log.config()).collect();
             // If no replica is running, only the topic's own settings in the cluster metadata are known.
@@ -60,16 +61,22 @@ impl Checks {
                     reason,
                 }));
             };
+            for property in self.release_dependent.iter() {
+                add(property, Some("not guaranteed in every release of this run"));
+            }
             add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));
             if has_retention {
                 add(
                     retention_allows::INFO.name,
-                    life.expired.is_empty().then_some("retention deleted no records"),
+                    cleanup.expired.is_empty().then_some("retention deleted no records"),
                 );
             }
-            if life.is_compacted() || is_compacted {
-                add(compaction_keeps_latest::INFO.name, why_compaction_is_unchecked(life));
-                add(compacted_replicas_agree::INFO.name, why_replicas_are_not_compared(committed_log, life));
+            if cleanup.is_compacted() || is_compacted {
+                add(compaction_keeps_latest::INFO.name, why_compaction_is_unchecked(cleanup));
+                add(
+                    compacted_replicas_agree::INFO.name,
+                    why_replicas_are_not_compared(committed_log, cleanup),
+                );
             }
         }
         all
@@ -96,15 +103,15 @@ fn has_own_retention(config: &TopicConfig) -> bool {
             || config.retention_ms.is_some_and(|limit| limit != DEFAULT_RETENTION))
 }
 
-fn has_compaction_removed_records(life: &LogLife) -> bool {
-    !life.cleaned.is_empty() || !life.compacted.is_empty()
+fn has_compaction_removed_records(cleanup: &LogLife) -> bool {
+    !cleanup.cleaned.is_empty() || !cleanup.compacted.is_empty()
 }
 
 /// Returns why `compaction-keeps-latest` was not checked in a partition, or `None` if it was.
-fn why_compaction_is_unchecked(life: &LogLife) -> Option<&'static str> {
-    if life.was_compaction_checked {
+fn why_compaction_is_unchecked(cleanup: &LogLife) -> Option<&'static str> {
+    if cleanup.was_compaction_checked {
         None
-    } else if has_compaction_removed_records(life) {
+    } else if has_compaction_removed_records(cleanup) {
         Some("the compacted batches could not be read")
     } else {
         Some(NOTHING_COMPACTED)
@@ -112,16 +119,16 @@ fn why_compaction_is_unchecked(life: &LogLife) -> Option<&'static str> {
 }
 
 /// Returns why `compacted-replicas-agree` was not checked in a partition at the end of the run, or `None` if it was.
-fn why_replicas_are_not_compared(committed_log: &CommittedLog, life: &LogLife) -> Option<&'static str> {
-    if !has_compaction_removed_records(life) {
+fn why_replicas_are_not_compared(committed_log: &CommittedLog, cleanup: &LogLife) -> Option<&'static str> {
+    if !has_compaction_removed_records(cleanup) {
         Some(NOTHING_COMPACTED)
     } else if let Some(exception) = compacted_replicas_agree::exception(committed_log) {
         Some(exception)
-    } else if life.cleaned.is_empty() {
+    } else if cleanup.cleaned.is_empty() {
         Some("the compacted batches were deleted")
     } else if committed_log.current_leader().is_none() {
         Some("there is no leader")
     } else {
-        (!life.were_replicas_compared).then_some("no in-sync follower could be compared with the leader")
+        (!cleanup.were_replicas_compared).then_some("no in-sync follower could be compared with the leader")
     }
 }

@@ -1,8 +1,11 @@
 //! Runs the checkers that apply when one replica changes, for example its log, role or high watermark.
 
-use super::memory::history::{Change, CommittedLog};
-use super::*;
+use super::Context;
+use super::memory::committed_log::CommittedLog;
+use super::memory::history::Change;
+use super::properties::*;
 use kafka::broker::view::ReplicaView;
+use kafka::ids::Offset;
 
 #[inline]
 pub(super) fn check_change(

@@ -26,8 +26,8 @@ use std::sync::Arc;
 pub(crate) type Machines<'a> = &'a dyn Fn(NodeId) -> (&'a SimDisk, Timestamp);
 
 impl Checks {
-    /// Returns whether the last simulation event has made a change that the retention and compaction checkers must look
-    /// at (see [`Checks::check_stored_logs`]).
+    /// Returns whether the last event has made a change that the retention and compaction checkers must check (see
+    /// [`Checks::check_stored_logs`]).
     #[inline]
     pub(crate) fn has_stored_logs_to_check(&self) -> bool {
         !self.history.lives.tasks.is_empty() || self.clocks.have_changed()
@@ -38,7 +38,7 @@ impl Checks {
     pub(crate) fn compare_compacted_replicas(&mut self) {
         let history = &self.history;
         let cleaned = history.committed_logs().filter(|committed_log| {
-            history.lives.get(committed_log.partition).is_some_and(|life| !life.cleaned.is_empty())
+            history.lives.get(committed_log.partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
         });
         let led = cleaned.filter_map(|committed_log| {
             Some((
@@ -62,8 +62,8 @@ impl Checks {
         }
     }
 
-    /// Checks what retention and compaction have done in the last simulation event. Returns the batches that a log
-    /// cleaner has rewritten. Each rewritten batch is returned only once.
+    /// Checks what retention and compaction have done in the last event. Returns the batches that a log cleaner has
+    /// rewritten. Each rewritten batch is returned only once.
     #[cold]
     pub(crate) fn check_stored_logs(
         &mut self,
@@ -77,12 +77,13 @@ impl Checks {
             let Checks { history, ledger, force, clocks, .. } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
             let log_on = |node| Some(nodes.replica(nodes.broker(node)?, partition)?.log);
-            let (Some(log), Some((committed_log, life))) = (log_on(node), history.with_life_mut(partition))
+            let (Some(log), Some((committed_log, cleanup))) =
+                (log_on(node), history.with_cleanup_mut(partition))
             else {
                 continue;
             };
-            let mut read = |node, life: &mut LogLife| {
-                let new = log_on(node).map(|log| read_contents(log, machines(node).0, life, at));
+            let mut read = |node, cleanup: &mut LogLife| {
+                let new = log_on(node).map(|log| read_contents(log, machines(node).0, cleanup, at));
                 rewritten.extend(new.into_iter().flatten().map(|batch| (partition, batch)));
             };
             let (wall, config) = (machines(node).1, log.config());
@@ -93,10 +94,10 @@ impl Checks {
                         Deletion { batches: &deleted, start, high_watermark, remaining_bytes, wall, config };
                     retention_allows::on_deletion(node, partition, &deletion, &mut context);
                 }
-                Task::Segments if log.segment_count() > 1 => read(node, life),
+                Task::Segments if log.segment_count() > 1 => read(node, cleanup),
                 Task::Segments => {}
                 Task::Compaction { before, restarted } => {
-                    read(node, life);
+                    read(node, cleanup);
                     let is_indexed = |batch: &BatchInfo, producer| {
                         let aborted = log.aborted_transactions(batch.base_offset, batch.last_offset + 1);
                         restarted || aborted.iter().any(|aborted| aborted.producer_id == producer)
@@ -104,31 +105,35 @@ impl Checks {
                     // If the broker has just restarted, it does not know the topic's settings yet, so do not check that
                     // it respects `delete.retention.ms`. Setting `clock` to `None` disables that check.
                     let clock = clocks.get(node, wall).filter(|_| !restarted);
-                    let delete_retention = life
+                    let delete_retention = cleanup
                         .stored
                         .get(&node)
                         .map_or(config.delete_retention, |stored| stored.delete_retention);
                     let cleaning =
                         Cleaning { node, before: &before, clock, delete_retention, is_indexed: &is_indexed };
                     let outcome =
-                        compaction_keeps_latest::on_cleaning(&cleaning, committed_log, life, &mut context);
-                    life.was_compaction_checked |= outcome.is_some();
-                    outcome.unwrap_or_default().store(life);
+                        compaction_keeps_latest::on_cleaning(&cleaning, committed_log, cleanup, &mut context);
+                    cleanup.was_compaction_checked |= outcome.is_some();
+                    outcome.unwrap_or_default().store(cleanup);
                 }
                 Task::Isr => {
-                    committed_log.replicas.iter().for_each(|seen| read(seen.node, life));
+                    committed_log.replicas.iter().for_each(|seen| read(seen.node, cleanup));
                     let open_transaction = |node, producer| log_on(node)?.open_transaction(producer);
-                    life.were_replicas_compared =
-                        compacted_replicas_agree::check(committed_log, life, &open_transaction, &mut context);
+                    cleanup.were_replicas_compared = compacted_replicas_agree::check(
+                        committed_log,
+                        cleanup,
+                        &open_transaction,
+                        &mut context,
+                    );
                 }
             }
             // Compaction may remove a record because a later, uncommitted record has the same key. A truncation can
             // then leave the key without a value, so the check below searches for other records with that key. Read the
             // logs of all replicas first, because those records may be in another replica's active segment.
-            if !life.at_risk.is_empty() {
-                committed_log.replicas.iter().for_each(|seen| read(seen.node, life));
+            if !cleanup.at_risk.is_empty() {
+                committed_log.replicas.iter().for_each(|seen| read(seen.node, cleanup));
             }
-            compaction_keeps_latest::on_truncation(committed_log, life, &mut context);
+            compaction_keeps_latest::on_truncation(committed_log, cleanup, &mut context);
         }
         self.record_violations(findings, at, event);
         rewritten
@@ -137,10 +142,10 @@ impl Checks {
 
 /// Reads from disk and decodes the batches of a log whose records the checkers do not know yet. Returns the newly
 /// decoded batches that a log cleaner has rewritten.
-fn read_contents(log: &PartitionLog, disk: &SimDisk, life: &mut LogLife, now: Time) -> Vec<RecordBatch> {
+fn read_contents(log: &PartitionLog, disk: &SimDisk, cleanup: &mut LogLife, now: Time) -> Vec<RecordBatch> {
     let (mut copy, mut rewritten) = (None, Vec::new());
     for info in log.batches_from(log.start_offset()) {
-        if life.contents.contains_key(info) {
+        if cleanup.contents.contains_key(info) {
             continue;
         }
         let (from, disk) =
@@ -148,8 +153,8 @@ fn read_contents(log: &PartitionLog, disk: &SimDisk, life: &mut LogLife, now: Ti
         let batch = log.read(from, info.last_offset + 1, 0, true, disk).unwrap_or_default().pop();
         let Some(batch) = batch.filter(|batch| BatchInfo::of(&batch.header) == *info) else { continue };
         let Some(content) = Content::of(&batch, now) else { continue };
-        life.contents.insert(*info, Arc::new(content));
-        rewritten.extend(life.originals.contains_key(info).then_some(batch));
+        cleanup.contents.insert(*info, Arc::new(content));
+        rewritten.extend(cleanup.originals.contains_key(info).then_some(batch));
     }
     rewritten
 }

@@ -17,10 +17,11 @@ mod quorum;
 mod states;
 mod transactions;
 
-use super::audit::{Audit, Fate};
-use super::memory::history::{
-    Change, Committed, CommittedLog, Declared, Drop, History, Log, Seen, StateSeen, first_disagreement,
+use super::audit::{Audit, AuditedRecord, RecordFate};
+use super::memory::committed_log::{
+    Committed, CommittedLog, Declared, Drop, Log, Seen, StateSeen, first_disagreement,
 };
+use super::memory::history::{Change, History};
 use super::*;
 use crate::base::nodes::{NodeSlot, Process, Status};
 use crate::base::record_name::RecordName;

@@ -11,11 +11,11 @@
 //! value.
 
 use super::Checks;
-use super::audit::{Audit, Fate};
+use super::audit::{AcknowledgedSend, Audit, RecordFate};
 use super::consumed::{Consumed, Reader};
-use super::ledger::Outcome;
+use super::memory::committed_log::Deletion;
 use super::memory::contents::key_name;
-use super::memory::history::{Deletion, History};
+use super::memory::history::History;
 use super::memory::transactions::End;
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
@@ -56,8 +56,7 @@ pub struct MissedTombstone {
     pub offset: Offset,
 }
 
-/// The offset resets of one reader in one partition, and the keys that the reader has received. A reader is a consumer
-/// group, or a consumer without a group.
+/// The offset resets of one reader in one partition, and the keys that the reader has received.
 ///
 /// The checkers use this to find the records that the reader has missed. [`Consumed`] stores which offsets it has read.
 #[derive(Clone, Default, Debug)]
@@ -74,7 +73,7 @@ struct Progress {
     polled_to: Offset,
 }
 
-/// How far each reader (a consumer group, or a consumer without a group) has read in each partition.
+/// How far each reader has read in each partition.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Readers(Arc<BTreeMap<(TopicPartition, Reader), Progress>>);
 
@@ -99,7 +98,7 @@ impl Readers {
     ) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. }
-                if history.lives.get(*partition).is_some_and(|life| life.is_compacted()) =>
+                if history.lives.get(*partition).is_some_and(|cleanup| cleanup.is_compacted()) =>
             {
                 let progress = self.progress(*partition, Reader::on(node, nodes));
                 progress.polled_to = progress.polled_to.max(*position);
@@ -138,9 +137,8 @@ fn log_start(partition: TopicPartition, history: &History) -> Offset {
 }
 
 impl Checks {
-    /// Returns the partition's current readers and their positions. A reader is a consumer group, or a consumer without
-    /// a group. It is current if it subscribes to the topic or has a position in the partition. A group's position is
-    /// the highest position of any member.
+    /// Returns the partition's current readers and their positions. A reader is current if it subscribes to the topic
+    /// or has a position in the partition. A group's position is the highest position of any member.
     fn current_readers(partition: TopicPartition, nodes: &Nodes) -> BTreeMap<Reader, Option<Offset>> {
         let mut readers = BTreeMap::new();
         for (index, slot) in nodes.slots.iter().enumerate() {
@@ -156,9 +154,8 @@ impl Checks {
         readers
     }
 
-    /// Returns the offset ranges that each reader (a group, or a consumer without a group) has skipped because records
-    /// were deleted. The result includes deleted offsets that a reader has yet to skip. Each range is paired with the
-    /// log start offset at the time of the skip.
+    /// Returns the offset ranges that each reader has skipped because records were deleted. The result includes deleted
+    /// offsets that a reader has yet to skip. Each range is paired with the log start offset at the time of the skip.
     fn missed_offsets(
         &self,
         partition: TopicPartition,
@@ -196,17 +193,16 @@ impl Checks {
         if counts.is_empty() {
             return Vec::new();
         }
-        for ((record, removed), send) in audit.records.with_removals().zip(self.ledger.sends()) {
-            let (Outcome::Acked(_, offset), Some(readers)) = (&send.outcome, counts.get_mut(&send.partition))
-            else {
-                continue;
-            };
-            let Some(first) = offset.or(record.batch.map(|batch| batch.base_offset)) else { continue };
-            let has_expired = match (removed, &record.fate) {
-                (Some(removed), _) if removed.cause.is_retention() => true,
-                // Compaction removed the record before DeleteRecords could delete it.
-                (Some(_), Fate::Deleted(_)) => continue,
-                (_, Fate::Kept | Fate::KeptFrom(_) | Fate::Waiting | Fate::Deleted(_)) => false,
+        for AcknowledgedSend { send, offsets, fate, removed, .. } in audit.records.acknowledged() {
+            let Some(readers) = counts.get_mut(&send.partition) else { continue };
+            let has_expired = match (fate, removed) {
+                (RecordFate::Expired(_), _) => true,
+                // Compaction removed records of the call before DeleteRecords could delete them.
+                (RecordFate::Deleted(_), Some(_)) => continue,
+                (
+                    RecordFate::Kept | RecordFate::KeptFrom(_) | RecordFate::Waiting | RecordFate::Deleted(_),
+                    _,
+                ) => false,
                 _ => continue,
             };
             let is_committed = self
@@ -219,7 +215,7 @@ impl Checks {
             }
             let requested =
                 self.history.get(send.partition).map_or(Offset::ZERO, |committed_log| committed_log.ordered);
-            let end = first + send.count as i64;
+            let Range { start: first, end } = offsets;
             let within = |from: Offset, to: Offset| (to.min(end) - from.max(first)).max(0) as u64;
             for (jumps, unread) in readers {
                 let later = &jumps[jumps.partition_point(|(offsets, _)| offsets.end <= first)..];
@@ -241,9 +237,9 @@ impl Checks {
     pub(crate) fn missed_tombstones(&self, nodes: &Nodes) -> Vec<MissedTombstone> {
         let mut missed = Vec::new();
         for ((partition, reader), progress) in self.readers.0.iter() {
-            let Some(life) = self.history.lives.get(*partition) else { continue };
+            let Some(cleanup) = self.history.lives.get(*partition) else { continue };
             for (key, value) in &progress.values {
-                let mut tombstones = life.expired_tombstones.get(key).into_iter().flatten().copied();
+                let mut tombstones = cleanup.expired_tombstones.get(key).into_iter().flatten().copied();
                 if let Some(offset) = tombstones.find(|offset| (*value..progress.polled_to).contains(offset))
                 {
                     missed.push(MissedTombstone {

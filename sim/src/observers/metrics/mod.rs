@@ -414,12 +414,12 @@ impl Metrics {
         if let (Some(sensors), Some((_, raft))) =
             (self.nodes.get_mut(usize::from(node.0)), nodes.quorum_controller(node))
         {
-            sensors.quorum.look(raft, nodes.now);
+            sensors.quorum.update(raft, nodes.now);
         }
     }
 
-    fn on_response(&mut self, at: Time, asker: NodeId, by: NodeId, response: &Response) {
-        let sensors = &mut self.nodes[usize::from(asker.0)];
+    fn on_response(&mut self, at: Time, client: NodeId, by: NodeId, response: &Response) {
+        let sensors = &mut self.nodes[usize::from(client.0)];
         sensors.group.on_response(response);
         sensors.throttle_time.record(response.throttle_time().millis(), at);
         let is_it = |(to, api, _): &(NodeId, ApiKey, Time)| *to == by && Some(*api) == response.api();

@@ -69,7 +69,7 @@ pub(super) struct MemberSensors {
 
 impl MemberSensors {
     /// Updates the election and commit latencies after the quorum member has handled an event.
-    pub fn look(&mut self, raft: &RaftClient, now: Time) {
+    pub fn update(&mut self, raft: &RaftClient, now: Time) {
         let role = raft.role().name();
         let is_new = std::mem::replace(&mut self.role, role) != role;
         match raft.role() {

@@ -79,9 +79,11 @@ impl Readers {
     }
 
     /// Removes consumers that have stopped or restarted from each partition's list of owners.
-    pub fn on_lives(&mut self, lives: &[(NodeId, LifeEvent)]) {
+    pub fn on_process_events(&mut self, process_events: &[(NodeId, LifeEvent)]) {
         let is_gone = |node: &NodeId| {
-            lives.iter().any(|(other, life)| other == node && *life != LifeEvent::DiskDamaged)
+            process_events
+                .iter()
+                .any(|(other, process_event)| other == node && *process_event != LifeEvent::DiskDamaged)
         };
         if self.0.values().any(|reader| reader.by.iter().any(is_gone)) {
             let readers = Arc::make_mut(&mut self.0).values_mut();
@@ -91,7 +93,7 @@ impl Readers {
 
     /// Rechecks whether each partition is being read by its consumer group. A partition counts as being read if a
     /// member that owns it is running and can reach the partition's leader.
-    pub fn look(&mut self, partitions: &PartitionMap<Partition>, context: Context<'_>) {
+    pub fn update(&mut self, partitions: &PartitionMap<Partition>, context: Context<'_>) {
         for ((_, partition), reader) in Arc::make_mut(&mut self.0) {
             let leader = partitions.get(*partition).map(|partition| partition.leader);
             let reads = |node: &NodeId| {

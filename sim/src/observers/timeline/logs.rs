@@ -6,16 +6,16 @@ use kafka::ids::Offset;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use std::collections::BTreeMap;
 
-/// A record batch in a replica's log, with the simulator events that added and removed it.
+/// A record batch in a replica's log, with the events that added and removed it.
 #[derive(Clone, Debug)]
 pub struct Cell {
-    /// The simulator event that added the batch to the log.
+    /// The event that added the batch to the log.
     pub from: EventId,
-    /// The simulator event that removed the batch, or `None` if the batch is still in the log.
+    /// The event that removed the batch, or `None` if the batch is still in the log.
     pub until: Option<EventId>,
     /// The offsets, leader epoch and checksum of the batch.
     pub batch: BatchInfo,
-    /// The label of this batch's records in the printed output of a run, such as `m1` or `m1..m3`.
+    /// The label of this batch's records in the story, such as `m1` or `m1..m3`.
     pub name: String,
 }
 
@@ -31,8 +31,6 @@ pub struct Log {
     pub(crate) removals: Vec<(usize, Removal)>,
     /// The broker's incarnation, and the number of segments that its cleaner had replaced, at the last update.
     version: (u32, u64),
-    /// The log start offset at the last update.
-    start: Offset,
 }
 
 /// Why a batch left a log.
@@ -49,9 +47,18 @@ pub(crate) enum Removal {
 }
 
 impl Log {
-    /// Updates the history from the log's state after `event`. `life` is the incarnation of its broker.
-    pub(super) fn record(&mut self, event: EventId, log: &PartitionLog, life: u32, names: &Names) {
-        let (now, before) = (log.batches(), std::mem::replace(&mut self.version, (life, log.replacements())));
+    /// Updates the history from the log's state after `event`. `start_before` is the log start offset at the last
+    /// update, and `incarnation` is the incarnation of the broker.
+    pub(super) fn record(
+        &mut self,
+        event: EventId,
+        log: &PartitionLog,
+        start_before: Offset,
+        incarnation: u32,
+        names: &Names,
+    ) {
+        let (now, before) =
+            (log.batches(), std::mem::replace(&mut self.version, (incarnation, log.replacements())));
         let is_unchanged = |index: usize| {
             now.get(index).is_some_and(|batch| is_same(&self.cells[self.there[index]].batch, batch))
         };
@@ -59,15 +66,14 @@ impl Log {
         let has_only_grown = before == self.version
             && (self.there.is_empty() || is_unchanged(0) && is_unchanged(self.there.len() - 1));
         // A segment that is missing after a restart raises the log start offset too, but was not deleted on purpose.
-        let deleted = if before.0 == life { log.start_offset() } else { self.start };
-        self.start = log.start_offset();
+        let deleted = if before.0 == incarnation { log.start_offset() } else { start_before };
         let mut kept = BTreeMap::new();
         for place in if has_only_grown { Vec::new() } else { std::mem::take(&mut self.there) } {
             let old = self.cells[place].batch;
             match log.batches_from(old.base_offset).first() {
                 Some(batch) if is_same(batch, &old) => _ = kept.insert(old.base_offset, place),
                 _ if old.last_offset < deleted => self.remove(place, event, Removal::Deletion),
-                _ if before.0 != life => self.remove(place, event, Removal::Restart),
+                _ if before.0 != incarnation => self.remove(place, event, Removal::Restart),
                 _ if before != self.version => self.remove(place, event, Removal::Compaction),
                 _ => self.remove(place, event, Removal::Truncation),
             }

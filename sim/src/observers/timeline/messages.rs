@@ -1,8 +1,8 @@
 //! The list of network messages in a run's timeline. Each entry has a sender, a receiver, the content and a delivery
 //! state. ZooKeeper pings are left out.
 //!
-//! Every simulator event knows the id of the event that caused it. For an arrival, that is the event that sent the
-//! message. This id is used to find the arriving message in the list.
+//! Every event knows the id of the event that caused it. For an arrival, that is the event that sent the message. This
+//! id is used to find the arriving message in the list.
 
 use super::Scene;
 use crate::base::facts::{EventId, Fact, MessageEvent};
@@ -19,17 +19,17 @@ pub enum Fate {
     UnderWay,
     /// An injected network fault is holding the message back, so that it is not delivered yet.
     Held,
-    /// The message arrived. The value is the id of the simulator event in which it arrived.
+    /// The message arrived. The value is the id of the event in which it arrived.
     Arrived(EventId),
     /// The message was dropped by an injected fault, or lost because its connection closed. The value is the id of the
-    /// simulator event in which this happened.
+    /// event in which this happened.
     Lost(EventId),
 }
 
 /// A request or response that was sent during the run, after cluster startup.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// The simulator event in which the message was sent.
+    /// The event in which the message was sent.
     pub sent: EventId,
     /// The node that sent the message.
     pub from: NodeId,
@@ -45,8 +45,8 @@ pub struct Message {
     pub fate: Fate,
 }
 
-/// The key by which an in-flight message is looked up: the simulator event in which the message was sent, the sending
-/// node, and the receiving node.
+/// The key by which an in-flight message is looked up: the event in which the message was sent, the sending node, and
+/// the receiving node.
 type Route = (EventId, NodeId, NodeId);
 
 /// All messages that were sent during a run, after cluster startup.
@@ -60,7 +60,7 @@ pub struct Messages {
     places: BTreeMap<String, usize>,
     under_way: BTreeMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
-    /// The simulator event at which cluster startup ended and recording began.
+    /// The event at which cluster startup ended and recording began.
     pub(super) first: EventId,
 }
 
@@ -72,23 +72,22 @@ struct MessageFact {
 }
 
 impl Messages {
-    /// Updates the run's list of network messages from one trace event. Ignores trace events that are not about a
-    /// message.
+    /// Updates the run's list of network messages from one fact. Ignores facts that are not about a message.
     pub(super) fn take(
         &mut self,
         event: EventId,
         cause: EventId,
         node: NodeId,
         fact: &Fact<'_>,
-        scene: Scene<'_>,
+        context: Scene<'_>,
     ) {
         let Some(message_fact) = message_fact(fact) else { return };
         match message_fact.event {
             MessageEvent::Sent => {
-                let era = &scene.nodes.slot(node).era;
+                let era = &context.nodes.slot(node).era;
                 let words = match fact {
                     Fact::Request { request, .. } => message_lines::request(request, era),
-                    Fact::Response { response, .. } => message_lines::response(response, scene.names, era),
+                    Fact::Response { response, .. } => message_lines::response(response, context.names, era),
                     _ => return,
                 };
                 let words = self.place(words);
@@ -115,9 +114,9 @@ impl Messages {
             // recorded later.
             MessageEvent::Released => {}
             MessageEvent::Lost => {
-                // In-flight messages are indexed by the simulator event that sent them. Try the current event first, in
-                // case an injected fault dropped the message as it was sent. Then try the event that caused the current
-                // one, in case the message was lost on arrival.
+                // In-flight messages are indexed by the event that sent them. Try the current event first, in case an
+                // injected fault dropped the message as it was sent. Then try the event that caused the current one, in
+                // case the message was lost on arrival.
                 let routes = [(event, node, message_fact.to), (cause, node, message_fact.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
@@ -141,10 +140,10 @@ impl Messages {
     }
 
     /// Finds the message that has just arrived or been lost, and returns its index in the list of all messages. `route`
-    /// holds the simulator event that sent the message, the sender and the receiver.
+    /// holds the event that sent the message, the sender and the receiver.
     ///
     /// 1. Takes the oldest in-flight message with this route. That message no longer counts as in flight.
-    /// 2. If there is none, looks at the messages that an injected fault holds back. Takes the oldest with the same
+    /// 2. If there is none, searches the messages that an injected fault holds back. Takes the oldest with the same
     ///    sender and receiver.
     fn end(&mut self, route: Route) -> Option<usize> {
         let (sent, from, to) = route;
@@ -164,8 +163,8 @@ impl Messages {
     }
 }
 
-/// Extracts the receiver of a network message, and what happened to the message, from a trace event. Returns `None` if
-/// the event is not about a message, or is about a ZooKeeper ping.
+/// Extracts the receiver of a network message, and what happened to the message, from a fact. Returns `None` if the
+/// event is not about a message, or is about a ZooKeeper ping.
 fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
     match fact {
         Fact::Request { request: Request::ZooKeeper(ZooKeeperRequest::Ping), .. } => None,

@@ -1,8 +1,8 @@
-//! The timeline of a simulation run, which `trial view` displays. The timeline gives the cluster's state after every
-//! simulator event, but stores only the changes.
+//! The timeline of a run, which `trial view` displays. The timeline gives the cluster's state after every event, but
+//! stores only the changes.
 //!
-//! 1. The timeline is recorded only on request ([`World::keep_moments`](crate::simulation::World::keep_moments)). Recording
-//!    does not change the hash that identifies the run's behaviour.
+//! 1. The timeline is recorded only on request ([`World::keep_moments`](crate::simulation::World::keep_moments)).
+//!    Recording does not change the hash that identifies the run's behaviour.
 //! 2. Recording starts after cluster startup. The first entries hold the state after the last event of the startup.
 //! 3. After every event, each value that changed, such as a high watermark, is appended to that value's history
 //!    ([`Series`]).
@@ -31,8 +31,8 @@ use sampling::SAMPLE_INTERVAL;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The history of a value that changes during a run, such as a high watermark. Each entry holds the id of the simulator
-/// event that changed the value, and the new value.
+/// The history of a value that changes during a run, such as a high watermark. Each entry holds the id of the event
+/// that changed the value, and the new value.
 #[derive(Clone, Debug)]
 pub struct Series<T>(pub Vec<(EventId, T)>);
 
@@ -43,8 +43,8 @@ impl<T> Default for Series<T> {
 }
 
 impl<T: PartialEq> Series<T> {
-    /// Adds `value` to the history as the value after the given simulator event. Returns whether it differs from the
-    /// previous value.
+    /// Adds `value` to the history as the value after the given event. Returns whether it differs from the previous
+    /// value.
     pub fn set(&mut self, event: EventId, value: T) -> bool {
         match self.0.last_mut() {
             Some((_, last)) if *last == value => return false,
@@ -54,8 +54,7 @@ impl<T: PartialEq> Series<T> {
         true
     }
 
-    /// Returns the value that was current just after the given simulator event, or `None` if no value had been recorded
-    /// yet.
+    /// Returns the value that was current just after the given event, or `None` if no value had been recorded yet.
     pub fn at(&self, event: EventId) -> Option<&T> {
         let place = self.0.partition_point(|(at, _)| *at <= event);
         place.checked_sub(1).map(|place| &self.0[place].1)
@@ -64,15 +63,14 @@ impl<T: PartialEq> Series<T> {
 
 /// The role of a replica, as its own broker sees it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Part {
+pub enum ReplicaRole {
     /// The replica is the leader.
     Leader,
     /// The replica is a follower.
     Follower,
     /// The replica is neither leader nor follower.
     Neither,
-    /// The replica's broker is down. The run's timeline then shows the replica's log as it is stored on the broker's
-    /// disk.
+    /// The replica's broker is down. The timeline then shows the replica's log as it is stored on the broker's disk.
     Down,
     /// The broker is down after a power loss or disk damage. The contents of its disk are unknown until it restarts.
     Unknown,
@@ -82,7 +80,7 @@ pub enum Part {
 #[derive(Clone, Default, Debug)]
 pub struct Replica {
     /// The replica's role and leader epoch.
-    pub part: Series<(Part, LeaderEpoch)>,
+    pub part: Series<(ReplicaRole, LeaderEpoch)>,
     /// The replica's high watermark.
     pub high_watermark: Series<Offset>,
     /// The history of the replica's last stable offset. The value is `None` while that offset is not below the high
@@ -121,7 +119,7 @@ pub struct Owns {
 /// A fault that was injected or healed.
 #[derive(Copy, Clone, Debug)]
 pub struct Done {
-    /// The simulator event in which the fault was injected or healed.
+    /// The event in which the fault was injected or healed.
     pub event: EventId,
     /// A short description of the fault that was injected or healed.
     pub what: &'static str,
@@ -132,16 +130,16 @@ pub struct Done {
     pub mends: bool,
 }
 
-/// The timeline of a simulation run: the history of the cluster's state, of the injected faults and of the messages.
+/// The timeline of a run: the history of the cluster's state, of the injected faults and of the messages.
 #[derive(Clone, Default, Debug)]
 pub struct Moments {
-    /// Whether recording of the run's timeline has started. It starts after cluster startup.
+    /// Whether recording of the timeline has started. It starts after cluster startup.
     is_on: bool,
-    /// The id of the simulator event at which the run's timeline starts. The timeline's first entries hold the
-    /// cluster's state just after this event.
+    /// The id of the event at which the timeline starts. The timeline's first entries hold the cluster's state just
+    /// after this event.
     pub first: EventId,
-    /// For each simulator event in the timeline, in order: its simulated time, and the id of the event that caused it.
-    /// The list starts with the event whose id is in the field `first`.
+    /// For each event in the timeline, in order: its simulated time, and the id of the event that caused it. The list
+    /// starts with the event whose id is in the field `first`.
     pub events: Vec<(Time, EventId)>,
     /// The status of each process, by node.
     pub lives: Vec<Series<Status>>,
@@ -164,26 +162,24 @@ pub struct Moments {
     /// The events after which all metrics were read.
     pub(crate) samples: Vec<EventId>,
     states_version: Option<u64>,
-    /// The time of the latest sample.
-    measured: Time,
     /// The replicas that the current event has changed.
     changed_replicas: Vec<(NodeId, TopicPartition)>,
-    /// Whether a node has reported a protocol event during the current event.
+    /// Whether a node has reported a note during the current event.
     has_note: bool,
     /// The numbers of faults and of story lines before the current event.
     faults_read: usize,
     story_lines: usize,
 }
 
-/// Read-only references to the simulation's nodes, metrics and record labels. They are read after each simulator event
-/// to build the timeline of the cluster's state.
+/// Read-only references to the simulation's nodes, metrics and record labels. They are read after each event to build
+/// the timeline of the cluster's state.
 #[derive(Copy, Clone)]
 pub struct Scene<'a> {
     /// All nodes of the simulated cluster, with the processes that run on them.
     pub nodes: &'a Nodes,
     /// The metrics that the simulated processes, such as brokers and clients, report.
     pub metrics: &'a Metrics,
-    /// The labels, such as `m1`, that identify Kafka records in the printed output of a run.
+    /// The labels, such as `m1`, that identify Kafka records in the story.
     pub names: &'a Names,
 }
 
@@ -194,53 +190,60 @@ impl Moments {
     }
 
     /// Starts to record the history of the cluster's state. The history begins with the state after the event `last`.
-    pub fn begin(&mut self, last: EventId, scene: Scene<'_>) {
+    pub fn begin(&mut self, last: EventId, context: Scene<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);
-        self.lives = vec![Series::default(); scene.nodes.slots.len()];
-        self.events.push((scene.nodes.now, last));
-        let mut marks = Vec::new();
-        for (_, node) in scene.nodes.broker_nodes() {
-            let own = scene.nodes.broker(node).map(|broker| broker.partitions()).unwrap_or_default();
-            marks.extend(own.into_iter().map(|partition| (node, partition)));
+        self.lives = vec![Series::default(); context.nodes.slots.len()];
+        self.events.push((context.nodes.now, last));
+        let mut changed = Vec::new();
+        for (_, node) in context.nodes.broker_nodes() {
+            let own = context.nodes.broker(node).map(|broker| broker.partitions()).unwrap_or_default();
+            changed.extend(own.into_iter().map(|partition| (node, partition)));
         }
-        self.record(last, &marks, &[], scene);
+        self.record(last, &changed, &[], context);
     }
 
-    /// Adds the state changes of one simulator event to the run's timeline. `marks` lists the replicas that changed.
-    /// `lives` lists the processes whose status changed, for example by starting or stopping.
+    /// Adds the state changes of one event to the timeline. `changed` lists the replicas that changed. `process_events`
+    /// lists the processes whose status changed, for example by starting or stopping.
     pub fn after(
         &mut self,
         event: EventId,
         cause: EventId,
-        marks: &[(NodeId, TopicPartition)],
-        lives: &[(NodeId, LifeEvent)],
-        scene: Scene<'_>,
+        changed: &[(NodeId, TopicPartition)],
+        process_events: &[(NodeId, LifeEvent)],
+        context: Scene<'_>,
     ) {
         if self.is_on {
             let place = (event.0 - self.first.0) as usize;
-            self.events.resize(place + 1, (scene.nodes.now, cause));
-            self.record(event, marks, lives, scene);
+            self.events.resize(place + 1, (context.nodes.now, cause));
+            self.record(event, changed, process_events, context);
         }
     }
 
     /// Updates the timeline's list of network messages if `fact` is about a message. The message may have been sent,
     /// delivered, lost, or held back by an injected fault.
-    pub fn take(&mut self, event: EventId, cause: EventId, node: NodeId, fact: &Fact<'_>, scene: Scene<'_>) {
+    pub fn take(
+        &mut self,
+        event: EventId,
+        cause: EventId,
+        node: NodeId,
+        fact: &Fact<'_>,
+        context: Scene<'_>,
+    ) {
         if self.is_on {
-            self.messages.take(event, cause, node, fact, scene);
+            self.messages.take(event, cause, node, fact, context);
             self.details.batches.take(event, node, fact);
             self.details.consumers.take(event, node, fact);
             self.has_note |= matches!(fact, Fact::Note(_));
         }
     }
 
-    /// Returns the simulated time at which a simulator event happened.
+    /// Returns the simulated time at which an event happened.
     pub fn time(&self, event: EventId) -> Time {
         let place = event.0.saturating_sub(self.first.0) as usize;
         self.events[place.min(self.events.len() - 1)].0
     }
 
-    /// Returns the last simulator event at or before the given time.
+    /// Returns the last event at or before the given time.
     pub fn last_until(&self, at: Time) -> EventId {
         let place = self.events.partition_point(|(time, _)| *time <= at);
         EventId(self.first.0 + place.saturating_sub(1) as u64)
@@ -249,58 +252,59 @@ impl Moments {
     fn record(
         &mut self,
         event: EventId,
-        marks: &[(NodeId, TopicPartition)],
-        lives: &[(NodeId, LifeEvent)],
-        scene: Scene<'_>,
+        changed: &[(NodeId, TopicPartition)],
+        process_events: &[(NodeId, LifeEvent)],
+        context: Scene<'_>,
     ) {
-        let nodes = scene.nodes;
+        let nodes = context.nodes;
         let mut has_changed = false;
         for (series, slot) in self.lives.iter_mut().zip(&nodes.slots) {
             has_changed |= series.set(event, slot.status);
         }
         has_changed |= self.controller.set(event, nodes.active_controller());
-        for (node, partition) in marks {
-            has_changed |= self.replica(event, *node, *partition, scene);
+        for (node, partition) in changed {
+            has_changed |= self.replica(event, *node, *partition, context);
         }
-        for (node, life) in lives {
+        for (node, process_event) in process_events {
             let own: Vec<TopicPartition> =
                 self.replicas.keys().filter(|(_, at)| at == node).map(|(partition, _)| *partition).collect();
             for partition in own {
-                self.replica(event, *node, partition, scene);
-                if matches!(life, LifeEvent::LostPower | LifeEvent::DiskDamaged)
+                self.replica(event, *node, partition, context);
+                if matches!(process_event, LifeEvent::LostPower | LifeEvent::DiskDamaged)
                     && nodes.broker(*node).is_none()
                     && let Some(replica) = self.replicas.get_mut(&(partition, *node))
                 {
                     let epoch = replica.part.0.last().map_or(LeaderEpoch::NONE, |(_, (_, epoch))| *epoch);
-                    replica.part.set(event, (Part::Unknown, epoch));
+                    replica.part.set(event, (ReplicaRole::Unknown, epoch));
                 }
             }
         }
         has_changed |= self.record_partition_states(event, nodes);
         self.record_assignments(event, nodes);
-        if has_changed || nodes.now.since(self.measured) >= SAMPLE_INTERVAL {
-            self.sample(event, scene);
+        let sampled_at = self.samples.last().map_or(Time::ZERO, |sample| self.time(*sample));
+        if has_changed || nodes.now.since(sampled_at) >= SAMPLE_INTERVAL {
+            self.sample(event, context);
         }
     }
 
-    /// Adds a replica's current role, offsets and log to the run's timeline. Returns whether its role or leader epoch
+    /// Adds a replica's current role, offsets and log to the timeline. Returns whether its role or leader epoch
     /// changed.
-    fn replica(&mut self, event: EventId, node: NodeId, of: TopicPartition, scene: Scene<'_>) -> bool {
+    fn replica(&mut self, event: EventId, node: NodeId, of: TopicPartition, context: Scene<'_>) -> bool {
         self.changed_replicas.push((node, of));
-        let Some(view) = scene.nodes.broker(node).and_then(|broker| broker.replica(of)) else {
+        let Some(view) = context.nodes.broker(node).and_then(|broker| broker.replica(of)) else {
             let Some(known) = self.replicas.get_mut(&(of, node)) else { return false };
             let (last, epoch) =
-                known.part.0.last().map_or((Part::Down, LeaderEpoch::NONE), |(_, last)| *last);
-            let part = match scene.nodes.slot(node).status {
-                Status::Down if last == Part::Unknown => Part::Unknown,
-                Status::Down => Part::Down,
+                known.part.0.last().map_or((ReplicaRole::Down, LeaderEpoch::NONE), |(_, last)| *last);
+            let role = match context.nodes.slot(node).status {
+                Status::Down if last == ReplicaRole::Unknown => ReplicaRole::Unknown,
+                Status::Down => ReplicaRole::Down,
                 // The broker is running but has no such replica: it has not loaded the log yet, or is removing the
                 // replica.
-                Status::Up | Status::Paused => Part::Neither,
+                Status::Up | Status::Paused => ReplicaRole::Neither,
             };
             let has_no_log =
                 |broker: &Broker| broker.offline_directories().next().is_none() && !broker.has_two_logs(of);
-            if scene.nodes.broker(node).is_some_and(|broker| !broker.is_closing() && has_no_log(broker)) {
+            if context.nodes.broker(node).is_some_and(|broker| !broker.is_closing() && has_no_log(broker)) {
                 known.log.remove_all(event);
                 known.high_watermark.set(event, Offset::ZERO);
                 known.last_stable_offset.set(event, None);
@@ -311,25 +315,26 @@ impl Moments {
                     .into_iter()
                     .for_each(|storage| storage.remove_all(event));
             }
-            return known.part.set(event, (part, epoch));
+            return known.part.set(event, (role, epoch));
         };
         let known = self.replicas.entry((of, node)).or_default();
-        let part = match view.role {
-            Role::Leader => Part::Leader,
-            Role::Follower(_) => Part::Follower,
-            Role::Idle => Part::Neither,
+        let role = match view.role {
+            Role::Leader => ReplicaRole::Leader,
+            Role::Follower(_) => ReplicaRole::Follower,
+            Role::Idle => ReplicaRole::Neither,
         };
         known.high_watermark.set(event, view.high_watermark);
         let stable = view.log.last_stable_offset(view.high_watermark);
         known.last_stable_offset.set(event, (stable < view.high_watermark).then_some(stable));
         known.open_transactions.set(event, view.log.open_transactions().collect());
+        let start_before = known.start.0.last().map_or(Offset::ZERO, |(_, start)| *start);
         known.start.set(event, view.log.start_offset());
-        known.log.record(event, view.log, scene.nodes.slot(node).life, scene.names);
-        known.part.set(event, (part, view.leader_epoch))
+        known.log.record(event, view.log, start_before, context.nodes.slot(node).life, context.names);
+        known.part.set(event, (role, view.leader_epoch))
     }
 
-    /// Adds each partition's current leader, leader epoch, ISR and assigned replicas to the run's timeline. Returns
-    /// whether any of them changed.
+    /// Adds each partition's current leader, leader epoch, ISR and assigned replicas to the timeline. Returns whether
+    /// any of them changed.
     fn record_partition_states(&mut self, event: EventId, nodes: &Nodes) -> bool {
         let plane = nodes.control_plane();
         let version = plane.partition_states_version() + (plane.assignments_version() << 32);
@@ -355,7 +360,7 @@ impl Moments {
         has_changed
     }
 
-    /// Adds any changes in the partition assignments of consumer group members to the run's timeline.
+    /// Adds any changes in the partition assignments of consumer group members to the timeline.
     fn record_assignments(&mut self, event: EventId, nodes: &Nodes) {
         for (index, slot) in nodes.slots.iter().enumerate() {
             let Process::Consumer(consumer) = &*slot.process else { continue };

@@ -21,13 +21,13 @@ impl Moments {
         &mut self,
         node: NodeId,
         story_lines: usize,
-        scene: Scene<'_>,
+        context: Scene<'_>,
         machines: &dyn Machines,
     ) {
         if !self.is_on {
             return;
         }
-        let (event, nodes) = (EventId(self.first.0 + self.events.len() as u64 - 1), scene.nodes);
+        let (event, nodes) = (EventId(self.first.0 + self.events.len() as u64 - 1), context.nodes);
         let has_fault = std::mem::replace(&mut self.faults_read, self.done.len()) < self.done.len();
         if has_fault || event == self.first {
             self.details.read_links(event, nodes, machines);
@@ -38,7 +38,7 @@ impl Moments {
             self.details.read_replica(event, replica, nodes, machines);
         }
         if has_fault || has_line {
-            self.sample(event, scene);
+            self.sample(event, context);
         }
         if self.samples.last() == Some(&event) {
             all_nodes(nodes).for_each(|node| _ = self.details.read_node(event, node, nodes, machines));
@@ -47,22 +47,21 @@ impl Moments {
             || has_news
             || nodes.broker(node).is_none()
         {
-            self.measure(event, node, scene, |name| !is_sampled(name));
+            self.measure(event, node, context, |name| !is_sampled(name));
         }
     }
 
     /// Reads all metrics of all nodes, unless that was already done after this event.
-    pub(super) fn sample(&mut self, event: EventId, scene: Scene<'_>) {
+    pub(super) fn sample(&mut self, event: EventId, context: Scene<'_>) {
         if self.samples.last() != Some(&event) {
             self.samples.push(event);
-            self.measured = scene.nodes.now;
-            all_nodes(scene.nodes).for_each(|node| self.measure(event, node, scene, is_in_timeline));
+            all_nodes(context.nodes).for_each(|node| self.measure(event, node, context, is_in_timeline));
         }
     }
 
-    fn measure(&mut self, event: EventId, node: NodeId, scene: Scene<'_>, is_wanted: fn(&str) -> bool) {
-        for name in scene.metrics.names(scene.nodes, node).into_iter().filter(|name| is_wanted(name)) {
-            let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
+    fn measure(&mut self, event: EventId, node: NodeId, context: Scene<'_>, is_wanted: fn(&str) -> bool) {
+        for name in context.metrics.names(context.nodes, node).into_iter().filter(|name| is_wanted(name)) {
+            let value = context.metrics.of(context.nodes, node, name).unwrap_or(Value(None));
             self.metrics.entry((node, name)).or_default().set(event, value);
         }
     }

@@ -3,12 +3,12 @@
 use super::layout::wrapped;
 use super::paint::Paint;
 use super::story::width;
-use crate::observers::checkers::audit::{Audit, Audited, Fate, RemovalCause};
+use crate::observers::checkers::audit::{Audit, AuditedRecord, RecordFate, RemovalCause};
 use std::fmt::Write;
 
 /// Returns a record's label for the table at the end of a run. The label is normally the record's value, such as `m1`.
 /// Unnamed records, such as those of a `workload` step, are labelled with the offset of their batch.
-fn label(record: &Audited) -> String {
+fn label(record: &AuditedRecord) -> String {
     match record.batch.filter(|_| !record.is_named) {
         Some(batch) => format!("#{}", batch.base_offset),
         None if record.is_named && record.count > 1 => {
@@ -26,42 +26,43 @@ fn label(record: &Audited) -> String {
 /// the records that are identified by their value, such as `m1`. The columns are the record, the result that its
 /// producer received, the brokers that have a copy, and the record's final state.
 pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
-    let named = |record: &Audited| record.is_named;
+    let named = |record: &AuditedRecord| record.is_named;
     let mut rows: Vec<[String; 4]> = Vec::new();
     // To keep the table short, lost records that are not identified by their value (such as `m1`) can share a row. They
     // must have the same partition, the same brokers with a copy, and the same final state.
-    let mut nameless: Vec<(usize, Vec<Audited>)> = Vec::new();
-    let told = audit.records.with_removals();
-    for (record, removed) in
-        told.filter(|(record, _)| named(record) || matches!(record.fate, Fate::Lost { .. }))
+    let mut nameless: Vec<(usize, Vec<AuditedRecord>)> = Vec::new();
+    for record in
+        audit.records.all().filter(|record| named(record) || matches!(record.fate, RecordFate::Lost { .. }))
     {
         let copies = match (&record.copies[..], record.batch) {
             ([], _) => "no copy".to_owned(),
             (copies, _) => copies.join(", "),
         };
         let fate = match &record.fate {
-            Fate::Kept => "kept".to_owned(),
-            Fate::Duplicate(offset) => format!("kept in the log as a duplicate at offset {offset}"),
-            Fate::KeptFrom(start) => {
+            RecordFate::Kept => "kept".to_owned(),
+            RecordFate::Duplicate(offset) => format!("kept in the log as a duplicate at offset {offset}"),
+            RecordFate::KeptFrom(start) => {
                 format!("batch partly kept: the operator deleted records below offset {start}")
             }
-            Fate::Deleted(start) => format!("deleted by the operator, below log start offset {start}"),
-            Fate::TopicDeleted => "deleted when the operator deleted its topic".to_owned(),
-            Fate::NotPromised => "no durability guarantee".to_owned(),
-            Fate::Aborted => "aborted".to_owned(),
-            Fate::Open => "in an open transaction".to_owned(),
-            Fate::Torn(marker) => {
+            RecordFate::Deleted(start) => format!("deleted by the operator, below log start offset {start}"),
+            RecordFate::Expired(_) => "deleted by retention".to_owned(),
+            RecordFate::Compacted(_) => "removed by compaction".to_owned(),
+            RecordFate::TopicDeleted => "deleted when the operator deleted its topic".to_owned(),
+            RecordFate::NotPromised => "no durability guarantee".to_owned(),
+            RecordFate::Aborted => "aborted".to_owned(),
+            RecordFate::Open => "in an open transaction".to_owned(),
+            RecordFate::Torn(marker) => {
                 format!(
                     "LOST: its transaction was reported as committed, but the marker at offset {marker} aborted it"
                 )
             }
-            Fate::Waiting => "record unavailable until a leader is elected".to_owned(),
-            Fate::Lost { declared: Some(setting_or_fault), how: how_record_was_lost } => {
+            RecordFate::Waiting => "record unavailable until a leader is elected".to_owned(),
+            RecordFate::Lost { declared: Some(setting_or_fault), how: how_record_was_lost } => {
                 format!("lost, as {setting_or_fault} allows: {how_record_was_lost}")
             }
-            Fate::Lost { declared: None, how } => format!("LOST: {how}"),
+            RecordFate::Lost { declared: None, how } => format!("LOST: {how}"),
         };
-        let fate = match removed {
+        let fate = match &record.removed {
             Some(removed) if removed.records < record.count => {
                 let (gone, total) = (removed.records, record.count);
                 format!(
@@ -70,10 +71,17 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
                     how_removed = removed
                 )
             }
-            Some(removed) if matches!(record.fate, Fate::Deleted(_) | Fate::Aborted) => removed.to_string(),
+            Some(removed)
+                if matches!(
+                    record.fate,
+                    RecordFate::Expired(_) | RecordFate::Compacted(_) | RecordFate::Aborted
+                ) =>
+            {
+                removed.to_string()
+            }
             _ => fate,
         };
-        let row = [label(&record), record.told.to_string(), copies, fate];
+        let row = [label(&record), record.result.to_string(), copies, fate];
         if named(&record) {
             rows.push(row);
             continue;
@@ -98,7 +106,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             last_batch = label(last),
             count = all.len()
         );
-        rows[place][1] = format!("first batch: {producer_result}", producer_result = first.told);
+        rows[place][1] = format!("first batch: {producer_result}", producer_result = first.result);
     }
     let never = audit.never_sent.iter().filter_map(|missing| missing.name.clone());
     rows.extend(
@@ -111,19 +119,23 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
 /// a name, such as `m1`. The other records are shown as totals.
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
-    let unnamed = audit.records.with_removals().filter(|(record, _)| !record.is_named);
+    let unnamed = audit.records.all().filter(|record| !record.is_named);
     let (mut expired, mut compacted, mut unconfirmed) = (0, 0, 0);
     let (mut sent, mut kept, mut aborted, mut open, mut waiting) = (0, 0, 0, 0, 0);
-    for (record, removed) in unnamed {
+    for record in unnamed {
         sent += record.sends;
-        let cause = removed.filter(|removed| removed.records == record.count).map(|removed| removed.cause);
+        let cause = record
+            .removed
+            .as_ref()
+            .filter(|removed| removed.records == record.count)
+            .map(|removed| removed.cause);
         match record.fate {
             _ if cause.is_some_and(RemovalCause::is_retention) => expired += record.sends,
             _ if cause.is_some() => compacted += record.sends,
-            Fate::Aborted => aborted += record.sends,
-            Fate::Open => open += record.sends,
-            Fate::Waiting => waiting += record.sends,
-            Fate::NotPromised => unconfirmed += record.sends,
+            RecordFate::Aborted => aborted += record.sends,
+            RecordFate::Open => open += record.sends,
+            RecordFate::Waiting => waiting += record.sends,
+            RecordFate::NotPromised => unconfirmed += record.sends,
             _ if record.fate.is_kept() => kept += record.sends,
             _ => {}
         }

@@ -1,5 +1,5 @@
-//! Builds the lines about clients in a run's printed timeline. These lines describe the events that clients report, and
-//! the results that clients deliver to their applications.
+//! Builds the lines about clients in the story. These lines describe the events that clients report, and the results
+//! that clients deliver to their applications.
 
 use super::layout::few;
 use super::lines::{Scene, Wording, epoch_of, listed, plain, story_line};
@@ -12,40 +12,42 @@ use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
 
-/// Returns the timeline line for an event that a client reports, such as a metadata refresh. Returns `None` if the line
-/// is too detailed for the run's output level.
-pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
+/// Returns the story line for an event that a client reports, such as a metadata refresh. Returns `None` if the line is
+/// too detailed for the story level.
+pub(super) fn client(note: &ClientNote, context: &Scene<'_>) -> Option<Wording> {
     let wording = match note {
         ClientNote::MetadataRefreshed { changes, broker } if changes.is_empty() => {
-            scene.if_recorded(Zoom::Messages)?;
-            let broker = scene.nodes.name(*broker);
+            context.if_recorded(Zoom::Messages)?;
+            let broker = context.nodes.name(*broker);
             plain(Zoom::Messages, format!("refreshes its metadata from {broker}: no change"))
         }
         ClientNote::MetadataRefreshed { changes, broker } => {
             // A consumer also refreshes its metadata while it has not found its group coordinator yet. Hide these
             // refreshes at the default level of detail.
-            let is_new =
-                group_lines::member_of(scene).is_some_and(|member| member.membership.coordinator().is_none());
+            let is_new = group_lines::member_of(context)
+                .is_some_and(|member| member.membership.coordinator().is_none());
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
             let changes: Vec<String> = changes
                 .iter()
                 .map(|(partition, leader, _)| match leader {
-                    Some(leader) => format!("{partition} is led by {broker}", broker = scene.broker(*leader)),
+                    Some(leader) => {
+                        format!("{partition} is led by {broker}", broker = context.broker(*leader))
+                    }
                     None => format!("{partition} has no leader"),
                 })
                 .collect();
-            let (broker, leader_changes) = (scene.nodes.name(*broker), few(&changes, ", "));
+            let (broker, leader_changes) = (context.nodes.name(*broker), few(&changes, ", "));
             plain(zoom, format!("refreshes its metadata from {broker}: {leader_changes}"))
         }
         ClientNote::Retries { send, partition, error, broker } => {
-            let named = scene.name_of(*send);
+            let named = context.name_of(*send);
             let zoom = if named.is_some() { Zoom::Story } else { Zoom::Messages };
-            scene.if_recorded(zoom)?;
+            context.if_recorded(zoom)?;
             let what = named.map_or("a batch".to_owned(), |name| name.to_string());
-            let error = error.name(scene.era());
-            let broker = scene.broker(*broker);
+            let error = error.name(context.era());
+            let broker = context.broker(*broker);
             let before = format!("gets {error} from {broker}, will retry sending ");
-            scene.ongoing(*partition, listed(zoom, before, what, ""))
+            context.ongoing(*partition, listed(zoom, before, what, ""))
         }
         ClientNote::ProducerIdGiven { id, epoch } => {
             plain(Zoom::Story, format!("is idempotent: it has producer id {id}, epoch {epoch}"))
@@ -61,13 +63,13 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
                 epoch.to_string(),
                 "",
             );
-            scene.ongoing(*partition, Wording { decided: Some(*decided), ..wording })
+            context.ongoing(*partition, Wording { decided: Some(*decided), ..wording })
         }
         ClientNote::AsksForEpoch { transactional_id } => {
             plain(Zoom::Story, format!("sends InitProducerId for {transactional_id}"))
         }
         ClientNote::TransactionCoordinatorFound { transactional_id, broker } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             let text = format!("finds the coordinator of {transactional_id}: {broker}");
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
@@ -87,13 +89,13 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { decided: *decided, ..plain(Zoom::Story, "is FENCED: its producer epoch is too old") }
         }
         ClientNote::CanOnlyAbort { error, decided } => {
-            let text = format!("can only ABORT its transaction: {error}", error = error.name(scene.era()));
+            let text = format!("can only ABORT its transaction: {error}", error = error.name(context.era()));
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::TransactionsEnd { error, decided } => {
             let text = format!(
                 "has a FATAL error, and can run NO further transactions: {error}",
-                error = error.name(scene.era())
+                error = error.name(context.era())
             );
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
@@ -144,11 +146,11 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             plain(Zoom::Story, format!("THROWS on offset {offset} of {partition}, and {then}"))
         }
         ClientNote::IdleConnectionClosed { node } => {
-            let node = scene.nodes.name(*node);
+            let node = context.nodes.name(*node);
             plain(Zoom::Story, format!("closes its idle connection to {node} (connections.max.idle.ms)"))
         }
         ClientNote::ConnectionLost { node, timed_out } => {
-            let node = scene.nodes.name(*node);
+            let node = context.nodes.name(*node);
             let text = match timed_out {
                 true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
@@ -157,7 +159,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             // controllers and admin tools have many connections, and other lines already report the effects of losing
             // one.
             let is_application = matches!(
-                &*scene.nodes.slot(scene.node).process,
+                &*context.nodes.slot(context.node).process,
                 Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
             );
             let zoom = if is_application { Zoom::Story } else { Zoom::Messages };
@@ -170,92 +172,97 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             format!(
                 "{partition_prefix}validates its position {position} with the leader: \
                  {leader_epoch} ended at {end_offset}",
-                partition_prefix = scene.of(*partition),
+                partition_prefix = context.of(*partition),
                 leader_epoch = epoch_of(*epoch)
             ),
         ),
         ClientNote::PositionReset { partition, offset } => plain(
             Zoom::Messages,
-            format!("{partition_prefix}position set to {offset}", partition_prefix = scene.of(*partition)),
+            format!("{partition_prefix}position set to {offset}", partition_prefix = context.of(*partition)),
         ),
         ClientNote::CoordinatorFound { .. } => {
-            Wording { once: true, ..plain(Zoom::Story, group_lines::of_member(note, scene)) }
+            Wording { once: true, ..plain(Zoom::Story, group_lines::of_member(note, context)) }
         }
         ClientNote::Joins { .. } | ClientNote::DealsOut { .. } | ClientNote::PollTimedOut { .. } => {
-            plain(Zoom::Story, group_lines::of_member(note, scene))
+            plain(Zoom::Story, group_lines::of_member(note, context))
         }
-        ClientNote::Polls | ClientNote::PollReturned { .. } if scene.closest < Zoom::Effects => return None,
+        ClientNote::Polls | ClientNote::PollReturned { .. } if context.closest < Zoom::Effects => {
+            return None;
+        }
         ClientNote::Polls => plain(Zoom::Effects, "its application polls"),
         ClientNote::PollReturned { records } => {
             plain(Zoom::Effects, format!("`poll` returns {records} records"))
         }
         ClientNote::FetchRefused { partition, offset, error } => {
-            let before = format!("gets {error} when fetching from offset ", error = error.name(scene.era()));
+            let before =
+                format!("gets {error} when fetching from offset ", error = error.name(context.era()));
             let wording = listed(Zoom::Story, before, offset.to_string(), "");
-            scene.ongoing(*partition, wording)
+            context.ongoing(*partition, wording)
         }
     };
     Some(wording)
 }
 
-/// Returns the timeline line for a result that a client delivers to its application, such as an acknowledgement.
-/// Returns `None` if the line is too detailed for the run's output level.
-pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
+/// Returns the story line for a result that a client delivers to its application, such as an acknowledgement. Returns
+/// `None` if the line is too detailed for the story level.
+pub fn delivery(delivery: &Delivery, context: &Scene<'_>) -> Option<Wording> {
     let wording = match delivery {
         Delivery::Acked { send, partition, base_offset, .. } => {
             // With `acks=0` there is no response: the producer only knows that the batch was sent.
-            let waits = || scene.ledger.get(*send).is_some_and(|send| send.acks != Acks::None);
+            let waits = || context.ledger.get(*send).is_some_and(|send| send.acks != Acks::None);
             let done = if base_offset.is_some() || waits() { " acked" } else { " sent, acks=0" };
             let tombstone = || {
-                scene.ledger.get(*send).filter(|send| send.record == RecordName::Tombstone)?;
-                scene.names.tombstone_at(*partition, (*base_offset)?)
+                context.ledger.get(*send).filter(|send| send.record == RecordName::Tombstone)?;
+                context.names.tombstone_at(*partition, (*base_offset)?)
             };
-            match scene.name_of(*send).or_else(tombstone) {
+            match context.name_of(*send).or_else(tombstone) {
                 Some(name) => listed(Zoom::Story, "", name.to_string(), done),
                 None => {
-                    scene.if_recorded(Zoom::Messages)?;
+                    context.if_recorded(Zoom::Messages)?;
                     listed(Zoom::Messages, "", "a batch", done)
                 }
             }
         }
         Delivery::Failed { send, error, may_have_been_appended, partition } => {
-            let error = error.name(scene.era());
+            let error = error.name(context.era());
             let [one, several] = match may_have_been_appended {
                 true => ["the record may have been written", "the records may have been written"],
                 false => ["the record was not written", "the records were not written"],
             };
             let words = |whether_written: &str| format!(" FAILED: {error}; {whether_written}");
-            let named = scene.name_of(*send);
+            let named = context.name_of(*send);
             let item = named.as_ref().map_or("a batch".to_owned(), |name| name.to_string());
             let wording =
                 Wording { several: Some(words(several)), ..listed(Zoom::Story, "", item, words(one)) };
             match named {
-                Some(_) => Wording { of: scene.many.then_some(*partition), ..wording },
+                Some(_) => Wording { of: context.many.then_some(*partition), ..wording },
                 None => {
-                    let records = scene.ledger.get(*send).map_or(1, |send| send.count as u64);
-                    scene.ongoing(*partition, Wording { records, ..wording })
+                    let records = context.ledger.get(*send).map_or(1, |send| send.count as u64);
+                    context.ongoing(*partition, Wording { records, ..wording })
                 }
             }
         }
         Delivery::Transaction { call, result } => {
-            plain(Zoom::Story, transaction_lines::returned(*call, *result, scene.era()))
+            plain(Zoom::Story, transaction_lines::returned(*call, *result, context.era()))
         }
         Delivery::Rebalanced(event) => {
             let has_none =
-                group_lines::member_of(scene).is_some_and(|member| member.membership.assigned().is_empty());
-            story_line(group_lines::rebalanced(event, has_none, scene.era()))
+                group_lines::member_of(context).is_some_and(|member| member.membership.assigned().is_empty());
+            story_line(group_lines::rebalanced(event, has_none, context.era()))
         }
-        Delivery::Worked(portion) => story_line(group_lines::worked(portion, scene)),
-        Delivery::Committed { result: Ok(()), .. } if scene.closest < Zoom::Messages => return None,
-        Delivery::Committed { offsets, result, .. } => group_lines::committed(offsets, *result, scene.era()),
+        Delivery::Worked(portion) => story_line(group_lines::worked(portion, context)),
+        Delivery::Committed { result: Ok(()), .. } if context.closest < Zoom::Messages => return None,
+        Delivery::Committed { offsets, result, .. } => {
+            group_lines::committed(offsets, *result, context.era())
+        }
         Delivery::Polled { partition, from, position, batches, broker, .. } => {
             let new: Vec<_> = batches.iter().filter(|batch| batch.header.last_offset() >= *from).collect();
             let named = |batch: &&kafka::log::batch::RecordBatch| {
-                scene.names.is_named(*partition, batch.header.base_offset, batch.header.crc)
+                context.names.is_named(*partition, batch.header.base_offset, batch.header.crc)
             };
             let zoom = if new.iter().any(named) { Zoom::Story } else { Zoom::Messages };
-            scene.if_recorded(zoom)?;
-            let records = scene.names.cells_from(*partition, new.iter().copied(), *from);
+            context.if_recorded(zoom)?;
+            let records = context.names.cells_from(*partition, new.iter().copied(), *from);
             // Because of `max.poll.records`, a poll may return only part of its last batch.
             let last = new.last().map_or(*position, |batch| batch.header.last_offset());
             let up_to_offset = if *position <= last {
@@ -263,7 +270,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
             } else {
                 String::new()
             };
-            let (partition_prefix, broker) = (scene.of(*partition), scene.broker(*broker));
+            let (partition_prefix, broker) = (context.of(*partition), context.broker(*broker));
             plain(zoom, format!("{partition_prefix}reads {records}{up_to_offset} from {broker}"))
         }
         Delivery::PositionReset { partition, from, to: new_offset } => match from {
@@ -271,14 +278,14 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 Zoom::Story,
                 format!(
                     "{partition_prefix}its position is RESET from {old_offset} to {new_offset}",
-                    partition_prefix = scene.of(*partition)
+                    partition_prefix = context.of(*partition)
                 ),
             ),
             None => plain(
                 Zoom::Messages,
                 format!(
                     "{partition_prefix}position set to {new_offset}",
-                    partition_prefix = scene.of(*partition)
+                    partition_prefix = context.of(*partition)
                 ),
             ),
         },
@@ -291,37 +298,39 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 Zoom::Story,
                 format!(
                     "{partition_prefix}LogTruncationException: its position is {position}, {truncation}",
-                    partition_prefix = scene.of(*partition)
+                    partition_prefix = context.of(*partition)
                 ),
             )
         }
         Delivery::OffsetOutOfRange { partition, position: Offset::NONE } => {
             let text = "NoOffsetForPartitionException: no offset is committed, and auto.offset.reset is none";
-            plain(Zoom::Story, format!("{}{text}", scene.of(*partition)))
+            plain(Zoom::Story, format!("{}{text}", context.of(*partition)))
         }
         Delivery::OffsetOutOfRange { partition, position } => plain(
             Zoom::Story,
             format!(
                 "{partition_prefix}OffsetOutOfRangeException at offset {position}",
-                partition_prefix = scene.of(*partition)
+                partition_prefix = context.of(*partition)
             ),
         ),
         Delivery::EndOffset { partition, offset, broker } => plain(
             Zoom::Story,
             format!(
                 "{partition_prefix}learns from {broker} that the log ends at offset {offset}",
-                partition_prefix = scene.of(*partition),
-                broker = scene.broker(*broker)
+                partition_prefix = context.of(*partition),
+                broker = context.broker(*broker)
             ),
         ),
         Delivery::Taken { count, .. } => plain(Zoom::Effects, format!("receives {count} records")),
         Delivery::TransactionsListed(all) => plain(Zoom::Story, transaction_lines::listed(all)),
-        Delivery::TransactionDescribed(told) => plain(Zoom::Story, transaction_lines::description(told)),
+        Delivery::TransactionDescribed(description) => {
+            plain(Zoom::Story, transaction_lines::description(description))
+        }
         Delivery::ProducersDescribed(of, all) => plain(Zoom::Story, transaction_lines::producers(*of, all)),
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {
-            let (error, message) = (refused.name(scene.era()), &refused.message);
+            let (error, message) = (refused.name(context.era()), &refused.message);
             plain(Zoom::Story, format!("REJECTED: {error}: {message}"))
         }
     };

@@ -1,5 +1,5 @@
-//! The columns to the left of each line in a run's printed timeline: the time, one status character per broker (the
-//! broker's "lane"), and the node name.
+//! The columns to the left of each line in the story: the time, one status character per broker (the broker's "lane"),
+//! and the node name.
 //!
 //! In a large cluster, only the brokers whose status changes get a status column.
 
@@ -9,8 +9,7 @@ use super::lanes::{DOWN, PAUSED};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 
-/// The maximum number of broker status columns in a run's printed timeline. In a cluster up to this size, every broker
-/// gets one.
+/// The maximum number of broker status columns in the story. In a cluster up to this size, every broker gets one.
 const LANES: usize = 12;
 /// The minimum widths of the time column and the node name column.
 const TIME: usize = 6;
@@ -25,12 +24,12 @@ pub(super) fn is_later(last: Time, line: &Line) -> bool {
     last > Time::ZERO && line.at.since(last) >= LATER
 }
 
-/// The column widths of a run's printed timeline, and the brokers that have a status column.
+/// The column widths of the story, and the brokers that have a status column.
 pub(super) struct Columns {
     time: usize,
     who: usize,
-    /// The brokers that have a status column (down, paused, leader and so on) in a run's printed timeline. Each broker
-    /// is given as an index into [`Line::lanes`], which has one status character for every broker.
+    /// The brokers that have a status column (down, paused, leader and so on) in the story. Each broker is given as an
+    /// index into [`Line::lanes`], which has one status character for every broker.
     places: Vec<usize>,
     /// The width of one broker's status column.
     lane: usize,
@@ -70,8 +69,8 @@ impl Columns {
         format!("{time:>width$}  {}", lanes.collect::<String>(), width = self.time)
     }
 
-    /// Returns two headings for a run's printed timeline: `ms` for the time column, and the broker ids for the broker
-    /// status columns. If some brokers have no column, the second heading ends with "and N more brokers".
+    /// Returns two headings for the story: `ms` for the time column, and the broker ids for the broker status columns.
+    /// If some brokers have no column, the second heading ends with "and N more brokers".
     pub fn head(&self, brokers: &[BrokerId]) -> (String, String) {
         let ids: Vec<String> = self
             .places
@@ -95,16 +94,16 @@ impl Columns {
         format!("{row} {:<width$}  ", line.who, width = self.who)
     }
 
-    /// Formats the time `millis` to fit the time column of a run's printed timeline. Used for the line that reports a
-    /// violated correctness property.
+    /// Formats the time `millis` to fit the time column of the story. Used for the line that reports a violated
+    /// property.
     pub fn at(&self, millis: u64) -> String {
         format!("{millis:>width$}  ", width = self.time)
     }
 }
 
-/// Selects the brokers that get a status column in the printed timeline of a large cluster. Returns the indexes of up
-/// to [`LANES`] brokers whose status changes during the run. Brokers that are ever down or paused have priority over
-/// brokers whose leadership changes.
+/// Selects the brokers that get a status column in the story of a large cluster. Returns the indexes of up to [`LANES`]
+/// brokers whose status changes during the run. Brokers that are ever down or paused have priority over brokers whose
+/// leadership changes.
 fn brokers_with_changes<'a>(brokers: usize, printed_lines: impl Iterator<Item = &'a Line>) -> Vec<usize> {
     let mut first: Option<Vec<char>> = None;
     let mut marks = vec![0_u8; brokers];
@@ -127,7 +126,7 @@ fn brokers_with_changes<'a>(brokers: usize, printed_lines: impl Iterator<Item = 
     places
 }
 
-/// Returns the lines of a run's printed timeline that are printed at the level of detail `zoom`.
+/// Returns the lines of the story that are printed at the level of detail `zoom`.
 pub(super) fn printed_lines(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line> + Clone {
     entries.iter().filter_map(move |entry| match entry {
         Entry::Line(line) if is_printed(line, zoom) => Some(line),

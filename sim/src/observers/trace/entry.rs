@@ -1,11 +1,11 @@
-//! The entries in the printed timeline of a run: step headings, the scenario author's text, event lines, tables of
-//! replica state and property violations.
+//! The entries in the story: step headings, the scenario author's text, event lines, tables of replica state and
+//! property violations.
 
 use super::kept::Kept;
 use super::layout::few;
 use super::lines::Of;
 use super::repeats::RepeatSummary;
-use super::{SAME_MOMENT, Zoom};
+use super::{MERGE_WINDOW, Zoom};
 use crate::base::facts::EventId;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::note::Decided;
@@ -13,18 +13,18 @@ use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The kind of text that a scenario's author adds to the printed timeline of a run.
+/// The kind of text that a scenario's author adds to the story.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Voice {
     /// A remark in which the scenario's author describes what happens in the run.
     Says,
-    /// A question that the scenario's author asks the reader of the run's output.
+    /// A question that the scenario's author asks the reader of the story.
     Asks,
     /// The answer to an earlier question that the scenario's author asked the reader.
     Answers,
 }
 
-/// One entry in the printed timeline of a run.
+/// One entry in the story.
 #[allow(clippy::large_enum_variant, reason = "nearly all entries are lines")]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Entry {
@@ -32,7 +32,7 @@ pub enum Entry {
     Step {
         /// The simulated time at which the scenario step starts.
         at: Time,
-        /// The description of the scenario step, which is printed as a heading in the run's output.
+        /// The description of the scenario step, which is printed as a heading in the story.
         heading: String,
     },
     /// A remark, question or answer that the scenario's author wrote, to be printed between the events of the run.
@@ -46,34 +46,34 @@ pub enum Entry {
     Line(Line),
     /// A table of all replicas of a partition.
     Table {
-        /// The partition whose replicas this table in the run's output shows.
+        /// The partition whose replicas this table in the story shows.
         partition: TopicPartition,
         /// The rows of the printed table of a partition's replicas. Each row shows one replica's broker, role, leader
         /// epoch and log contents.
         rows: Vec<[String; 4]>,
     },
-    /// A violation of a correctness property that the simulator checks.
+    /// A violation of a property that the simulator checks.
     Violated {
-        /// The simulated time at which the correctness property was violated.
+        /// The simulated time at which the property was violated.
         at: Time,
         /// The name of the violated property.
         property: String,
-        /// The lines of text that report how the correctness property was violated.
+        /// The lines of text that report how the property was violated.
         report: Vec<String>,
     },
 }
 
-/// One line in the printed timeline of a run: something that happened on a node.
+/// One line in the story: something that happened on a node.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
     /// The simulated time at which the described event happened.
     pub at: Time,
-    /// The id of the simulator event, such as the arrival of a message, that produced this line of the run's output.
+    /// The id of the event, such as the arrival of a message, that produced this line of the story.
     pub event: EventId,
-    /// The id of the earlier simulator event that triggered the event which this output line describes.
+    /// The id of the earlier event that triggered the event which this output line describes.
     pub cause: EventId,
-    /// The id of the last simulator event that this output line describes. It differs from `event`, the id of the
-    /// first, if several events were merged into one line.
+    /// The id of the last event that this output line describes. It differs from `event`, the id of the first, if
+    /// several events were merged into one line.
     pub until: EventId,
     /// The lowest level of detail at which the line is printed.
     pub zoom: Zoom,
@@ -84,7 +84,7 @@ pub struct Line {
     pub node: NodeId,
     /// The name printed before the text: the node's name, or `controller@N` for the controller on broker N.
     pub who: String,
-    /// The data of the trace events that the line describes: one event, or several of the same kind that were merged.
+    /// The data of the facts that the line describes: one event, or several of the same kind that were merged.
     pub facts: Vec<Kept>,
     /// The partition whose name is printed at the start of this output line's text, as in `orders-0: `. `None` if the
     /// line needs no such prefix.
@@ -102,7 +102,7 @@ pub struct Line {
     /// How many Kafka records this output line reports by count instead of by name. A record has a name only if its
     /// value is a short text, such as `m1`.
     pub(super) records: u64,
-    /// The release-dependent Kafka behaviour, if any, that affected the event which this output line describes.
+    /// The rule, if any, that affected the event which this output line describes.
     pub decided: Option<Decided>,
     /// Whether repetitions of this line are counted instead of printed, as for a request that keeps failing.
     pub once: bool,
@@ -131,7 +131,7 @@ impl Line {
         self.facts.iter().any(|fact| kinds.contains(&fact.kind))
     }
 
-    /// Returns whether this line of a run's printed timeline is about the Kafka record named `record`, such as `m1`.
+    /// Returns whether this line of the story is about the Kafka record named `record`, such as `m1`.
     pub fn is_about(&self, record: &str) -> bool {
         self.facts.iter().flat_map(|fact| &fact.records).any(|name| **name == *record)
     }
@@ -162,7 +162,7 @@ impl Line {
         // Omit "repeated N times" if the line already lists every occurrence and they all happened at almost the same
         // time.
         let count =
-            if count < items.first.len() as u64 && until.since(self.at) <= SAME_MOMENT { 0 } else { count };
+            if count < items.first.len() as u64 && until.since(self.at) <= MERGE_WINDOW { 0 } else { count };
         let how_many = match records {
             0 if count == 1 => "repeated once".to_owned(),
             0 => format!("repeated {count} times"),

@@ -1,5 +1,5 @@
-//! Builds the lines about consumer groups in a run's printed timeline. This covers the events that the coordinator and
-//! the members report, and the details that are printed for group requests and responses.
+//! Builds the lines about consumer groups in the story. This covers the events that the coordinator and the members
+//! report, and the details that are printed for group requests and responses.
 
 use super::Zoom;
 use super::layout::few;
@@ -38,7 +38,7 @@ fn partitions(partitions: &[TopicPartition]) -> String {
 
 /// Describes how long a group or transaction coordinator needed to load a partition.
 pub(super) fn load_time(partition: TopicPartition, bytes: u64, records: u64, took: Micros) -> String {
-    let (duration, size) = (super::log_lines::duration(took), bytes / 1024);
+    let (duration, size) = (super::duration::in_two_units(took), bytes / 1024);
     format!("loading {partition} took {duration}: {records} records, {size} KiB")
 }
 
@@ -63,8 +63,8 @@ pub(super) fn member(id: &str) -> &str {
 
 /// Returns the group membership of the consumer whose event is being printed. Returns `None` if the node is not a
 /// consumer with a group.
-pub(super) fn member_of<'a>(scene: &Scene<'a>) -> Option<&'a Member> {
-    member_on(scene.node, scene.nodes)
+pub(super) fn member_of<'a>(context: &Scene<'a>) -> Option<&'a Member> {
+    member_on(context.node, context.nodes)
 }
 
 /// Returns the group membership of the consumer on `node`, if it has one.
@@ -102,8 +102,8 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
 
 /// Returns the printed line for records that a consumer application has processed. The default output shows the line
 /// only if the consumer group had already processed some of the records.
-pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String) {
-    let again = scene.names.done_again();
+pub(super) fn worked(portion: &RecordRange, context: &Scene<'_>) -> (Zoom, String) {
+    let again = context.names.done_again();
     if again.is_empty() {
         let RecordRange { partition, from, to } = portion;
         return (
@@ -115,7 +115,7 @@ pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String)
         [first_record, .., last_record] if again.len() > 6 => format!("{first_record} to {last_record}"),
         few => few.join(", "),
     };
-    match member_of(scene).is_some_and(|member| member.application.processing.once_per_key) {
+    match member_of(context).is_some_and(|member| member.application.processing.once_per_key) {
         true => {
             (Zoom::Story, format!("its application skips {records}: it has already processed the same key"))
         }
@@ -124,10 +124,10 @@ pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String)
 }
 
 /// Returns the printed text for an event that a consumer reports about its group membership.
-pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
+pub(super) fn of_member(note: &ClientNote, context: &Scene<'_>) -> String {
     match note {
         ClientNote::CoordinatorFound { group, broker } => {
-            format!("discovers the coordinator of group {group}: {broker}", broker = scene.broker(*broker))
+            format!("discovers the coordinator of group {group}: {broker}", broker = context.broker(*broker))
         }
         ClientNote::Joins { group, keeps } if keeps.is_empty() => format!("requests to join group {group}"),
         ClientNote::Joins { group, keeps } => {
@@ -220,8 +220,8 @@ impl Scene<'_> {
     /// restarted since it joined the group with this member id.
     fn member(&self, id: &str) -> String {
         let name = member(id);
-        let life = self.nodes.find(name).map(|node| self.nodes.slot(node).life);
-        match self.news.life_of(id).is_some_and(|own| life.is_some_and(|now| own < now)) {
+        let incarnation = self.nodes.find(name).map(|node| self.nodes.slot(node).life);
+        match self.news.incarnation_of(id).is_some_and(|own| incarnation.is_some_and(|now| own < now)) {
             true => format!("{group_member} (old incarnation)", group_member = name),
             false => name.to_owned(),
         }
@@ -229,8 +229,8 @@ impl Scene<'_> {
 }
 
 /// Returns the printed line for an event that a group coordinator reports about a group.
-pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, String) {
-    let member = |id: &str| scene.member(id);
+pub(super) fn note(group: &str, note: &GroupNote, context: &Scene<'_>) -> (Zoom, String) {
+    let member = |id: &str| context.member(id);
     match note {
         GroupNote::MemberJoined { member: id } => {
             (Zoom::Story, format!("group {group}: {member} is added", member = member(id)))

@@ -1,4 +1,4 @@
-//! Converts the printed timeline of a run to JSON: one object per entry, with both its structured values and its text.
+//! Converts the story to JSON: one object per entry, with both its structured values and its text.
 
 use super::Zoom;
 use super::entry::{Entry, Line, Voice};
@@ -8,11 +8,10 @@ use kafka::note::value::Value;
 use kafka::time::Time;
 use serde_json::{Map, Value as Json, json};
 
-/// Returns, as JSON and in order, the entries of a run's printed timeline that are visible at the level of detail
-/// `zoom`.
+/// Returns, as JSON and in order, the entries of the story that are visible at the level of detail `zoom`.
 pub fn story(entries: &[Entry], nodes: &Nodes, zoom: Zoom) -> Vec<Json> {
-    let told = entries.iter().filter(|entry| !matches!(entry, Entry::Line(line) if line.zoom > zoom));
-    told.map(|entry| one(entry, nodes)).collect()
+    let shown = entries.iter().filter(|entry| !matches!(entry, Entry::Line(line) if line.zoom > zoom));
+    shown.map(|entry| one(entry, nodes)).collect()
 }
 
 /// Converts a time to milliseconds, the unit in all printed output, keeping the fraction.
@@ -44,7 +43,7 @@ fn one(entry: &Entry, nodes: &Nodes) -> Json {
     }
 }
 
-/// Converts a line of a run's printed timeline, and the trace events that it describes, to JSON.
+/// Converts a line of the story, and the facts that it describes, to JSON.
 pub fn line(line: &Line, nodes: &Nodes) -> Json {
     let mut object = json!({
         "time": time(line.at),
@@ -72,7 +71,7 @@ pub fn line(line: &Line, nodes: &Nodes) -> Json {
     object
 }
 
-/// Returns the partition and the field values of a trace event as JSON.
+/// Returns the partition and the field values of a fact as JSON.
 fn about(fact: &Kept) -> (Json, Json) {
     let partition = fact.partition.map_or(Json::Null, |partition| partition.to_string().into());
     let mut values: Map<String, Json> = fact.fields.iter().map(field).collect();

@@ -1,5 +1,5 @@
-//! The broker status columns, called lanes, of a run's printed timeline. Every line has one character per broker. It
-//! shows whether the broker is down, paused, a leader or a follower.
+//! The broker status columns, called lanes, of the story. Every line has one character per broker. It shows whether the
+//! broker is down, paused, a leader or a follower.
 //!
 //! In a cluster with several partitions, the character is the number of partitions that the broker leads. That number
 //! is cached. It is recomputed only after an event that may have changed it, such as a leader change.
@@ -23,14 +23,13 @@ pub(super) const MANY: char = '+';
 const NEITHER: char = '·';
 
 /// A cached input for the broker status that each output line shows, such as the number of partitions that a broker
-/// leads. The value is recomputed only after a simulator event that may have changed it.
+/// leads. The value is recomputed only after an event that may have changed it.
 #[derive(Clone, Debug)]
 struct Cached<T> {
     value: T,
-    /// The id of the simulator event during which the cached `value` was last computed, or `None` if it was never
-    /// computed.
+    /// The id of the event during which the cached `value` was last computed, or `None` if it was never computed.
     as_of: Option<EventId>,
-    /// The id of the latest simulator event, such as a leader change, that may have made the cached `value` stale.
+    /// The id of the latest event, such as a leader change, that may have made the cached `value` stale.
     changed: EventId,
 }
 
@@ -120,7 +119,7 @@ impl Lanes {
 
 /// Returns the status character of each broker, in the order of broker ids. `count_leads` returns how many of the
 /// partitions a broker leads.
-pub(super) fn symbols(
+pub(crate) fn symbols(
     partitions: &[TopicPartition],
     nodes: &Nodes,
     mut count_leads: impl FnMut(NodeId, &Broker) -> u32,
@@ -144,7 +143,7 @@ pub(super) fn symbols(
 }
 
 /// Returns how many of the given partitions have this broker as their leader. `partitions` must be sorted.
-pub(super) fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
+pub(crate) fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
     let own = broker.partitions().into_iter().filter(|own| partitions.binary_search(own).is_ok());
     let leads = own.filter(|own| broker.replica(*own).is_some_and(|view| view.role == Role::Leader));
     leads.count() as u32

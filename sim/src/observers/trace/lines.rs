@@ -1,6 +1,5 @@
-//! Turns each protocol event that a node reports (a `Note`) into one line of the run's printed timeline. The most
-//! important word of each line is in capitals. If the event depends on a behaviour that differs between Kafka releases,
-//! the line names that behaviour.
+//! Turns each note into one line of the story. The most important word of each line is in capitals. If the event
+//! depends on a rule, the line names that rule.
 
 use super::Zoom;
 use super::layout::few;
@@ -21,8 +20,8 @@ use kafka::zookeeper::znode::{BROKER_IDS, CONTROLLER, CONTROLLER_EPOCH, ZnodeDat
 use std::fmt;
 use std::sync::Arc;
 
-/// The text of one line in a run's printed timeline. It consists of fixed text and a variable `item`, such as a record
-/// name. Lines of the same node can be merged if they differ only in `item`.
+/// The text of one line in the story. It consists of fixed text and a variable `item`, such as a record name. Lines of
+/// the same node can be merged if they differ only in `item`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wording {
     /// The lowest level of detail at which the line is printed.
@@ -42,7 +41,7 @@ pub struct Wording {
     /// How many Kafka records this output line reports by count instead of by name. A record has a name only if its
     /// value is a short text, such as `m1`.
     pub records: u64,
-    /// The release-dependent Kafka behaviour, if any, that affected the event which this output line describes.
+    /// The rule, if any, that affected the event which this output line describes.
     pub decided: Option<Decided>,
     /// If set, a table with the state of this partition's replicas is printed after the line.
     pub table: Option<TopicPartition>,
@@ -57,9 +56,9 @@ pub struct Wording {
     pub gathers: bool,
 }
 
-/// The context needed to turn a trace event into a line of the run's printed timeline.
+/// The context needed to turn a fact into a line of the story.
 pub struct Scene<'a> {
-    /// The node that reported the trace event.
+    /// The node that reported the fact.
     pub node: NodeId,
     /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
@@ -163,29 +162,28 @@ pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
     format!("epoch {epoch}")
 }
 
-/// Returns the printed line for a protocol event that a node reports. Returns `None` if the event has no line at the
-/// recorded level of detail.
-pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
+/// Returns the printed line for a note. Returns `None` if the event has no line at the recorded level of detail.
+pub fn note(note: &Note, context: &Scene<'_>) -> Option<Wording> {
     let mut wording = match note {
-        Note::Replica(partition, note) => replica(*partition, note, scene)?,
-        Note::Broker(note) => super::load_lines::line(note, scene).unwrap_or_else(|| broker(note, scene)),
-        Note::Controller(note) => Wording { controller: true, ..controller(note, scene) },
-        Note::ZooKeeper(note) => zookeeper(note, scene),
-        Note::Quorum(note) => super::quorum_lines::note(note, scene),
-        Note::Group(group, note) => story_line(super::group_lines::note(group, note, scene)),
+        Note::Replica(partition, note) => replica(*partition, note, context)?,
+        Note::Broker(note) => super::load_lines::line(note, context).unwrap_or_else(|| broker(note, context)),
+        Note::Controller(note) => Wording { controller: true, ..controller(note, context) },
+        Note::ZooKeeper(note) => zookeeper(note, context),
+        Note::Quorum(note) => super::quorum_lines::note(note, context),
+        Note::Group(group, note) => story_line(super::group_lines::note(group, note, context)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
-        Note::Client(note) => super::client_lines::client(note, scene)?,
-        // Print no line for an event (`Ruled`) that only says which release-dependent Kafka behaviour a node used. The
-        // header of the run's output already lists those behaviours.
+        Note::Client(note) => super::client_lines::client(note, context)?,
+        // Print no line for an event (`Ruled`) that only says which rule a node used. The header of the story already
+        // lists those rules.
         Note::Ruled(_) => return None,
     };
     wording.decided = note.decided();
     Some(wording)
 }
 
-fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> Option<Wording> {
-    let prefix = scene.of(partition);
-    let name = |offset, crc| scene.names.is_named(partition, offset, crc);
+fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -> Option<Wording> {
+    let prefix = context.of(partition);
+    let name = |offset, crc| context.names.is_named(partition, offset, crc);
     let wording = match note {
         ReplicaNote::BecameLeader { epoch, log_end_offset, high_watermark, .. } => {
             let text = format!(
@@ -198,20 +196,20 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             ..plain(Zoom::Story, format!("{prefix}is a follower without a leader, epoch {epoch}"))
         },
         ReplicaNote::BecameFollower { epoch, leader, .. } => {
-            let text = format!("{prefix}follows {leader}, epoch {epoch}", leader = scene.broker(*leader));
+            let text = format!("{prefix}follows {leader}, epoch {epoch}", leader = context.broker(*leader));
             Wording { table: Some(partition), ..plain(Zoom::Story, text) }
         }
         ReplicaNote::KeptFollowing { epoch, leader, .. } => {
-            let leader = scene.broker(*leader);
+            let leader = context.broker(*leader);
             plain(Zoom::Story, format!("{prefix}keeps following {leader}, epoch {epoch}"))
         }
         ReplicaNote::ControlRefused { epoch, error } => {
             // The controller often sends the same leader epoch twice. The broker's rejection of the duplicate is not
             // printed at the default level of detail.
-            let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
+            let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
             let known = view.is_some_and(|view| view.leader_epoch == *epoch);
             let zoom = if known { Zoom::Messages } else { Zoom::Story };
-            let error = error.name(scene.era());
+            let error = error.name(context.era());
             plain(
                 zoom,
                 format!("{prefix}rejects the controller's request with leader epoch {epoch}: {error}"),
@@ -222,7 +220,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             format!("{prefix}learns that epoch {epoch} has no leader: replica role unchanged"),
         ),
         ReplicaNote::LeaderUnavailable { epoch, leader } => {
-            let leader = scene.broker(*leader);
+            let leader = context.broker(*leader);
             let text = format!("{prefix}cannot follow {leader}, epoch {epoch}: that broker is not live");
             plain(Zoom::Story, text)
         }
@@ -230,20 +228,20 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let entries = records.entries();
             let named = entries.iter().any(|batch| name(batch.header.base_offset, batch.header.crc));
             let zoom = if named { Zoom::Story } else { Zoom::Messages };
-            scene.if_recorded(zoom)?;
-            let records = scene.names.cells(partition, entries);
+            context.if_recorded(zoom)?;
+            let records = context.names.cells(partition, entries);
             let offset = entries.first().map_or(Offset::NONE, |first| first.header.base_offset);
             plain(zoom, format!("{prefix}appends {records} at offset {offset}"))
         }
         ReplicaNote::AppendedAsFollower { batches, leader } => {
             let named = batches.iter().any(|batch| name(batch.header.base_offset, batch.header.crc));
             let zoom = if named { Zoom::Story } else { Zoom::Messages };
-            scene.if_recorded(zoom)?;
-            let (records, leader) = (scene.names.cells(partition, batches), scene.broker(*leader));
+            context.if_recorded(zoom)?;
+            let (records, leader) = (context.names.cells(partition, batches), context.broker(*leader));
             plain(zoom, format!("{prefix}appends {records} from {leader}"))
         }
         ReplicaNote::HighWatermarkAdvanced { from, to, isr: members, forgotten, .. } => {
-            high_watermark(partition, *from, *to, (members, forgotten), scene)?
+            high_watermark(partition, *from, *to, (members, forgotten), context)?
         }
         ReplicaNote::LogStartRaised { from, to, leader: BrokerId::NONE, .. } => {
             plain(Zoom::Story, format!("{prefix}DELETES records below offset {to}: log start {from} → {to}"))
@@ -253,7 +251,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         }
         ReplicaNote::DeletionRefused { before, error } => {
             let offset = if before.0 == -1 { "the high watermark".to_owned() } else { before.to_string() };
-            let error = error.name(scene.era());
+            let error = error.name(context.era());
             plain(Zoom::Story, format!("{prefix}REFUSES to delete records below {offset}: {error}"))
         }
         ReplicaNote::PartitionFailed => plain(
@@ -273,7 +271,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             format!("{prefix}CANNOT create the log: reading its config from ZooKeeper failed"),
         ),
         ReplicaNote::FetcherEnded { leader, .. } => {
-            let leader = scene.broker(*leader);
+            let leader = context.broker(*leader);
             plain(
                 Zoom::Story,
                 format!("{prefix}its fetcher thread for {leader} DIES: the fetched data cannot be appended"),
@@ -281,10 +279,13 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         }
         ReplicaNote::AskedEpochEnd { leader, epoch } => plain(
             Zoom::Story,
-            format!("{prefix}asks {leader} where leader epoch {epoch} ended", leader = scene.broker(*leader)),
+            format!(
+                "{prefix}asks {leader} where leader epoch {epoch} ended",
+                leader = context.broker(*leader)
+            ),
         ),
         ReplicaNote::ToldEpochEnd { leader, asked, answer } => {
-            let leader = scene.broker(*leader);
+            let leader = context.broker(*leader);
             let answer = match answer {
                 Ok(end) if end.end_offset == Offset::NONE => {
                     format!("{leader} has no end offset for epoch {asked}")
@@ -299,7 +300,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                         end_offset = end.end_offset
                     ),
                 },
-                Err(error) => format!("{leader} responds with {error}", error = error.name(scene.era())),
+                Err(error) => format!("{leader} responds with {error}", error = error.name(context.era())),
             };
             plain(Zoom::Story, format!("{prefix}{answer}"))
         }
@@ -311,7 +312,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             plain(Zoom::Story, format!("{prefix}starts its empty log at offset {to}"))
         }
         ReplicaNote::Truncated { from: old_end_offset, to: new_end_offset, dropped, .. } => {
-            let records = scene.names.dropped(partition, dropped, scene.ledger);
+            let records = context.names.dropped(partition, dropped, context.ledger);
             let text = if new_end_offset > old_end_offset {
                 format!("{prefix}EMPTIES its log to start at offset {new_end_offset}: drops {records}")
             } else {
@@ -325,32 +326,32 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         }
         ReplicaNote::IsrShrunk { from, to } => {
             let gone: Vec<BrokerId> = from.iter().filter(|id| !to.contains(id)).copied().collect();
-            let (old_isr, new_isr, brokers) = (isr(from), isr(to), scene.brokers(&gone));
+            let (old_isr, new_isr, brokers) = (isr(from), isr(to), context.brokers(&gone));
             plain(Zoom::Story, format!("{prefix}shrinks ISR {old_isr} → {new_isr}: removes {brokers}"))
         }
         ReplicaNote::IsrExpanded { from, to, .. } => {
             let new: Vec<BrokerId> = to.iter().filter(|id| !from.contains(id)).copied().collect();
-            let (old_isr, new_isr, brokers) = (isr(from), isr(to), scene.brokers(&new));
+            let (old_isr, new_isr, brokers) = (isr(from), isr(to), context.brokers(&new));
             plain(Zoom::Story, format!("{prefix}expands ISR {old_isr} → {new_isr}: adds {brokers}"))
         }
         ReplicaNote::IsrChangeRefused { wanted, error } => {
-            let (new_isr, error) = (isr(wanted), error.name(scene.era()));
+            let (new_isr, error) = (isr(wanted), error.name(context.era()));
             plain(Zoom::Story, format!("{prefix}its proposed ISR {new_isr} is REJECTED: {error}"))
         }
         ReplicaNote::ProduceRefused { from, error } => {
-            let sender = scene.nodes.name(*from);
+            let sender = context.nodes.name(*from);
             // A leader rejects a record without a key on a compacted topic. The error is INVALID_RECORD, or
             // CORRUPT_MESSAGE before Kafka 2.4, so add an explanation to the printed line for both errors.
-            let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
+            let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
             let lacks_key = matches!(error, KafkaError::InvalidRecord | KafkaError::CorruptMessage)
                 && view.is_some_and(|view| view.log.config().cleanup.compact);
             let reason = if lacks_key { " (a compacted topic needs a key)" } else { "" };
-            let error = error.name(scene.era());
+            let error = error.name(context.era());
             let text = format!("rejects Produce from {sender}: {error}{reason}");
-            scene.ongoing(partition, plain(Zoom::Story, text))
+            context.ongoing(partition, plain(Zoom::Story, text))
         }
         ReplicaNote::DuplicateProduced { from, offset } => {
-            let sender = scene.nodes.name(*from);
+            let sender = context.nodes.name(*from);
             plain(
                 Zoom::Story,
                 format!(
@@ -359,8 +360,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             )
         }
         ReplicaNote::ReadRefused { from, offset, error, .. } => {
-            let sender = scene.nodes.name(*from);
-            let error = error.name(scene.era());
+            let sender = context.nodes.name(*from);
+            let error = error.name(context.era());
             let wording = match *offset {
                 Offset::NONE => plain(Zoom::Story, format!("rejects {sender}'s offset request: {error}")),
                 offset => {
@@ -368,17 +369,17 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                     listed(Zoom::Story, before, offset.to_string(), format!(": {error}"))
                 }
             };
-            scene.ongoing(partition, wording)
+            context.ongoing(partition, wording)
         }
         ReplicaNote::FoundDivergence { replica, end_offset, .. } => {
-            let follower = scene.broker(*replica);
+            let follower = context.broker(*replica);
             let text =
                 format!("{prefix}reports to {follower} that their logs diverge at offset {end_offset}");
             plain(Zoom::Story, text)
         }
         // The default output omits the follower's report of a rejected fetch. It shows only the leader's report.
         ReplicaNote::FetchRefused { leader, offset, error } => {
-            let (leader, error) = (scene.broker(*leader), error.name(scene.era()));
+            let (leader, error) = (context.broker(*leader), error.name(context.era()));
             let text = format!("{prefix}its fetch at offset {offset} was rejected by {leader}: {error}");
             plain(Zoom::Messages, text)
         }
@@ -401,9 +402,9 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::LeaderThrottled { .. }
         | ReplicaNote::InSyncFetchDelayed { .. }
         | ReplicaNote::FollowerThrottled { .. } => {
-            plain(Zoom::Story, format!("{prefix}{}", super::throttle_lines::text(note, scene)?))
+            plain(Zoom::Story, format!("{prefix}{}", super::throttle_lines::text(note, context)?))
         }
-        _ => super::log_lines::line(partition, note, scene)?,
+        _ => super::log_lines::line(partition, note, context)?,
     };
     Some(wording)
 }
@@ -413,21 +414,21 @@ fn high_watermark(
     from: Offset,
     to: Offset,
     (members, forgotten): (&[BrokerId], &[BrokerId]),
-    scene: &Scene<'_>,
+    context: &Scene<'_>,
 ) -> Option<Wording> {
-    let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
+    let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
     let passed = view.map_or(&[][..], |view| {
         let log = view.log.batches();
         let first = log.partition_point(|batch| batch.base_offset < from);
         let end = log.partition_point(|batch| batch.last_offset < to);
         log.get(first..end).unwrap_or_default()
     });
-    let named = passed.iter().any(|batch| scene.names.is_named(partition, batch.base_offset, batch.crc));
+    let named = passed.iter().any(|batch| context.names.is_named(partition, batch.base_offset, batch.crc));
     let zoom = if named { Zoom::Story } else { Zoom::Messages };
-    scene.if_recorded(zoom)?;
-    let prefix = scene.of(partition);
+    context.if_recorded(zoom)?;
+    let prefix = context.of(partition);
     let last_batch =
-        passed.last().map_or(format!("offset {}", to.0 - 1), |batch| scene.names.cell(partition, batch));
+        passed.last().map_or(format!("offset {}", to.0 - 1), |batch| context.names.cell(partition, batch));
     let lso_change = view.map_or(String::new(), |view| last_stable(view.log, from, to));
     let (isr, ignored_replicas) = (isr(members), isr(forgotten));
     let reason = match members {
@@ -451,7 +452,7 @@ fn last_stable(log: &PartitionLog, from: Offset, to: Offset) -> String {
     }
 }
 
-fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
+fn broker(note: &BrokerNote, context: &Scene<'_>) -> Wording {
     match note {
         BrokerNote::Started { clean, partitions } => {
             let text = match (clean, partitions) {
@@ -461,12 +462,12 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
             };
             plain(Zoom::Story, text)
         }
-        BrokerNote::Registered { epoch } if !scene.nodes.has_zookeeper() => plain(
+        BrokerNote::Registered { epoch } if !context.nodes.has_zookeeper() => plain(
             Zoom::Story,
             format!("is registered, broker epoch {epoch}: fenced until it has read the metadata log"),
         ),
         BrokerNote::Registered { .. } => {
-            let id = scene.nodes.broker(scene.node).map_or(BrokerId::NONE, |broker| broker.id());
+            let id = context.nodes.broker(context.node).map_or(BrokerId::NONE, |broker| broker.id());
             plain(Zoom::Story, format!("registers as {BROKER_IDS}/{id}"))
         }
         BrokerNote::SessionExpired => plain(Zoom::Story, "learns that its ZooKeeper session has EXPIRED"),
@@ -478,8 +479,8 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("still leads {remaining} partitions"))
         }
         BrokerNote::ControlRequestRefused { api, controller, controller_epoch: epoch, error } => {
-            let (request, error) = (api.name_in(scene.era()), error.name(scene.era()));
-            let sender = scene.broker(*controller);
+            let (request, error) = (api.name_in(context.era()), error.name(context.era()));
+            let sender = context.broker(*controller);
             plain(Zoom::Story, format!("REJECTS {request} from {sender}, controller epoch {epoch}: {error}"))
         }
         BrokerNote::ShutdownHangs => plain(
@@ -493,8 +494,8 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
     }
 }
 
-fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
-    let this_broker = scene.nodes.name(scene.node);
+fn controller(note: &ControllerNote, context: &Scene<'_>) -> Wording {
+    let this_broker = context.nodes.name(context.node);
     match note {
         ControllerNote::Elected { epoch } => {
             plain(Zoom::Story, format!("{this_broker} is elected controller in epoch {epoch}"))
@@ -506,7 +507,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             Zoom::Story,
             format!(
                 "has set its watches and loaded {partitions} partitions; live brokers: {brokers}",
-                brokers = scene.brokers(brokers)
+                brokers = context.brokers(brokers)
             ),
         ),
         ControllerNote::Resigned { epoch } => {
@@ -516,7 +517,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             // Every broker runs a controller, but only one controller is active. The default output shows the
             // controller election on every broker. It shows other controller events only on the active controller.
             let active =
-                scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
+                context.nodes.broker(context.node).is_some_and(|broker| broker.controller_epoch().is_some());
             // The default output omits the "processes event" line for two controller events, because other lines show
             // their effects: the changed brokers for `BrokerChange`, and the changed replica assignment for
             // `PartitionModifications`.
@@ -526,7 +527,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         }
         ControllerNote::BrokersChanged { event: controller_event, started, failed, bounced } => {
             let part = |kind_of_change: &str, ids: &[BrokerId], controller_callbacks: &str| {
-                let brokers = scene.brokers(ids);
+                let brokers = context.brokers(ids);
                 (!ids.is_empty()).then(|| format!("{kind_of_change}: {brokers} ({controller_callbacks})"))
             };
             let parts = [
@@ -542,10 +543,10 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         // started brokers are already listed in the line that says that the controller read the broker ids from
         // ZooKeeper.
         ControllerNote::BrokerFailure { brokers } => {
-            plain(Zoom::Messages, format!("onBrokerFailure: {}", scene.brokers(brokers)))
+            plain(Zoom::Messages, format!("onBrokerFailure: {}", context.brokers(brokers)))
         }
         ControllerNote::BrokerStartup { brokers } => {
-            plain(Zoom::Messages, format!("onBrokerStartup: {}", scene.brokers(brokers)))
+            plain(Zoom::Messages, format!("onBrokerStartup: {}", context.brokers(brokers)))
         }
         ControllerNote::PartitionState { partition, from: old_state, to: new_state } => {
             // The default output omits a partition's transition to `OnlinePartition`. Another line reports the
@@ -555,7 +556,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             listed(zoom, "", partition.to_string(), format!(": {old_state} → {new_state}"))
         }
         ControllerNote::ReplicaState { partition, broker, from: old_state, to: new_state } => {
-            let before = format!("replica on {broker} of ", broker = scene.broker(*broker));
+            let before = format!("replica on {broker} of ", broker = context.broker(*broker));
             // The default output omits the controller's replica state transitions to and from `NewReplica`.
             let is_new = [old_state, new_state].contains(&&ReplicaState::NewReplica);
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
@@ -579,7 +580,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             format!(
                 "{broker} is the preferred leader of {preferred_of} partitions, but other brokers lead \
                  {led_elsewhere} of them: imbalance {percentage} %, allowed {allowed_percentage} %",
-                broker = scene.broker(*broker),
+                broker = context.broker(*broker),
                 percentage = led_elsewhere * 100 / preferred_of,
             ),
         ),
@@ -590,7 +591,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, "its ZooKeeper write is REJECTED: /controller_epoch has changed")
         }
         ControllerNote::ShutdownRefused { broker, error } => {
-            let (broker, error) = (scene.broker(*broker), error.name(scene.era()));
+            let (broker, error) = (context.broker(*broker), error.name(context.era()));
             plain(Zoom::Story, format!("REJECTS the controlled shutdown of {broker}: {error}"))
         }
         ControllerNote::WriteRefused { path, error } => {
@@ -607,16 +608,16 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             };
             listed(
                 Zoom::Story,
-                format!("sends {request}{contents} to ", request = api.name_in(scene.era())),
-                scene.broker(*to),
+                format!("sends {request}{contents} to ", request = api.name_in(context.era())),
+                context.broker(*to),
                 "",
             )
         }
     }
 }
 
-fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
-    let name = |node: &NodeId| scene.nodes.name(*node);
+fn zookeeper(note: &ZooKeeperNote, context: &Scene<'_>) -> Wording {
+    let name = |node: &NodeId| context.nodes.name(*node);
     match note {
         ZooKeeperNote::SessionOpened { node, .. } => {
             plain(Zoom::Messages, format!("opens a session for {client}", client = name(node)))

@@ -1,27 +1,27 @@
-//! The lines of a run's output about the threads and the hardware of a broker with hardware limits.
+//! The lines of the story about the threads and the hardware of a broker with hardware limits.
 
 use super::Zoom;
+use super::duration::elapsed;
 use super::layout::{counted, milliseconds};
 use super::lines::{Scene, Wording, listed, plain};
 use kafka::note::{BrokerNote, RequestStage};
-use kafka::time::Micros;
 
 /// Returns the output line for an event about a broker's threads, queues or connections, or `None` for any other event.
-pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
-    let name = |node: &kafka::ids::NodeId| scene.nodes.name(*node);
+pub(super) fn line(note: &BrokerNote, context: &Scene<'_>) -> Option<Wording> {
+    let name = |node: &kafka::ids::NodeId| context.nodes.name(*node);
     let text = match note {
         BrokerNote::HandlersBusy { on_cpu, on_disk, on_lock, queued, waited } => {
             let threads = [(on_disk, "disk"), (on_lock, "log lock"), (on_cpu, "CPU")];
             let threads = threads.iter().filter(|(count, _)| **count > 0);
             let threads: Vec<_> = threads.map(|(count, what)| format!("{what}: {count}")).collect();
-            let (threads, waited) = (threads.join(", "), time(*waited));
+            let (threads, waited) = (threads.join(", "), elapsed(*waited));
             format!("has NO IDLE handler thread ({threads}); {queued} queued, the oldest for {waited}")
         }
         BrokerNote::RequestQueueFull { capacity } => {
             format!("has a FULL request queue ({capacity}): its network threads block")
         }
         BrokerNote::ColdRead { thread, client, took, connections } => {
-            let (client, took) = (name(client), time(*took));
+            let (client, took) = (name(client), elapsed(*took));
             let connections = counted(*connections as u64, "connection", "connections");
             format!(
                 "network thread {thread} ({connections}) was BLOCKED for {took} by a disk read for {client}"
@@ -42,18 +42,18 @@ pub(super) fn line(note: &BrokerNote, scene: &Scene<'_>) -> Option<Wording> {
         }
         BrokerNote::ClientHasGone { client, api } => {
             let before =
-                format!("still handles {} requests from CLOSED connections of ", api.name_in(scene.era()));
+                format!("still handles {} requests from CLOSED connections of ", api.name_in(context.era()));
             let line = listed(Zoom::Story, before, name(client), "");
             return Some(Wording { once: true, ..line });
         }
         BrokerNote::LogsLoaded { segments, recovered_bytes, took } => {
-            let (segments, took) = (counted(*segments, "log segment", "log segments"), time(*took));
+            let (segments, took) = (counted(*segments, "log segment", "log segments"), elapsed(*took));
             match recovered_bytes {
                 0 => format!("needs {took} to load {segments}"),
                 bytes => format!("needs {took} to load {segments} and to recover {bytes} bytes"),
             }
         }
-        BrokerNote::LogsClosed { took } => format!("needs {} to flush and close its logs", time(*took)),
+        BrokerNote::LogsClosed { took } => format!("needs {} to flush and close its logs", elapsed(*took)),
         BrokerNote::RequestStage { client, stage, thread } => request_stage(name(client), *stage, *thread),
         BrokerNote::RequestCompleted { total, parts } => {
             let names = ["request queue", "local", "remote", "response queue", "send"];
@@ -87,13 +87,5 @@ fn request_stage(client: &str, stage: RequestStage, thread: usize) -> String {
         }
         RequestStage::Responded => format!("queues the response to {client} for network thread {thread}"),
         _ => format!("network thread {thread} writes the response to {client}, then unmutes the connection"),
-    }
-}
-
-/// Formats a duration in whole milliseconds, or in seconds with one decimal from 10 s on.
-fn time(span: Micros) -> String {
-    match span.millis() {
-        millis @ ..10_000 => format!("{millis} ms"),
-        millis => format!("{}.{} s", millis / 1000, millis % 1000 / 100),
     }
 }

@@ -1,6 +1,7 @@
 //! The lines that a run prints for log events: segment rolls, retention, compaction and changes to log directories.
 
 use super::Zoom;
+use super::duration::in_two_units;
 use super::layout::few;
 use super::lines::{Scene, Wording, listed, plain};
 use kafka::broker::view::Role;
@@ -12,15 +13,16 @@ use kafka::note::{BrokerNote, ReplicaNote};
 use kafka::time::Micros;
 
 /// Returns the line that a run prints for an event about a log's segments. Returns `None` for other events.
-pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> Option<Wording> {
+pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -> Option<Wording> {
     let (zoom, text) = match note {
-        ReplicaNote::SegmentRolled { base, reason } => return roll(partition, *base, *reason, scene),
+        ReplicaNote::SegmentRolled { base, reason } => return roll(partition, *base, *reason, context),
         ReplicaNote::SegmentsDeleted { count, first } => {
             let segments = if *count == 1 { "the segment" } else { "the segments" };
             (Zoom::Story, format!("deletes {segments} below offset {first}"))
         }
         ReplicaNote::DeletedByTime { from, to, age, retention, .. } => {
-            let (offset_range, age, retention) = (offsets(*from, *to), duration(*age), duration(*retention));
+            let (offset_range, age, retention) =
+                (offsets(*from, *to), in_two_units(*age), in_two_units(*retention));
             let reason = format!("the newest timestamp is {age} old, and retention.ms is {retention}");
             (Zoom::Story, format!("retention DELETES {offset_range}: {reason}"))
         }
@@ -102,20 +104,20 @@ pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<
         ),
         _ => return None,
     };
-    scene.if_recorded(zoom)?;
-    Some(plain(zoom, format!("{}{text}", scene.of(partition))))
+    context.if_recorded(zoom)?;
+    Some(plain(zoom, format!("{}{text}", context.of(partition))))
 }
 
 /// Returns the line that a run prints when a log rolls a new segment. At the default level of detail, repeated rolls
 /// for the same reason share one line.
-fn roll(partition: TopicPartition, base: Offset, reason: RollReason, scene: &Scene<'_>) -> Option<Wording> {
-    let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
+fn roll(partition: TopicPartition, base: Offset, reason: RollReason, context: &Scene<'_>) -> Option<Wording> {
+    let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
     let is_in_story = !partition.topic.name().starts_with("__")
         && view.is_some_and(|view| view.role == Role::Leader && roll_matters(view.log, base, reason));
     let zoom = if is_in_story { Zoom::Story } else { Zoom::Messages };
-    scene.if_recorded(zoom)?;
+    context.if_recorded(zoom)?;
     let why = format!(": {}", roll_reason(reason));
-    Some(scene.ongoing(partition, listed(zoom, "rolls a new segment at offset ", base.to_string(), why)))
+    Some(context.ongoing(partition, listed(zoom, "rolls a new segment at offset ", base.to_string(), why)))
 }
 
 /// Returns whether a segment roll should be printed at the default level of detail, because it helps to explain
@@ -140,10 +142,10 @@ fn roll_reason(reason: RollReason) -> String {
     match reason {
         RollReason::Size(bytes) => format!("the append would exceed segment.bytes ({bytes})"),
         RollReason::Age { setting, limit, jitter: Micros::ZERO } => {
-            format!("the active segment is older than {setting} ({limit})", limit = duration(limit))
+            format!("the active segment is older than {setting} ({limit})", limit = in_two_units(limit))
         }
         RollReason::Age { setting, limit, jitter } => {
-            let (limit, jitter) = (duration(limit), duration(jitter));
+            let (limit, jitter) = (in_two_units(limit), in_two_units(jitter));
             format!("the active segment is older than {setting} ({limit}) minus jitter ({jitter})")
         }
         RollReason::FullIndex(bytes) => format!("an index has reached segment.index.bytes ({bytes})"),
@@ -201,19 +203,6 @@ fn offsets(from: Offset, to: Offset) -> String {
     }
 }
 
-/// Formats a duration with its two largest units, such as `1d 2h` or `5m 30s`.
-pub(crate) fn duration(span: Micros) -> String {
-    const UNITS: [(u64, &str); 6] =
-        [(31_536_000_000, "y"), (86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s"), (1, "ms")];
-    let millis = span.millis();
-    let largest = UNITS.iter().position(|(unit, _)| millis >= *unit).unwrap_or(UNITS.len() - 1);
-    let (unit, name) = UNITS[largest];
-    match UNITS.get(largest + 1).map(|(smaller, name)| (millis % unit / smaller, name)) {
-        Some((rest @ 1.., smaller)) => format!("{}{name} {rest}{smaller}", millis / unit),
-        _ => format!("{}{name}", millis / unit),
-    }
-}
-
 /// Lists the offsets that compaction removed, grouped by the reason.
 fn removals(removed: &[RemovedRecord]) -> String {
     let mut groups: Vec<(&str, Vec<String>)> = Vec::new();
@@ -238,16 +227,4 @@ fn removals(removed: &[RemovedRecord]) -> String {
         _ => format!("offsets {offset_list} ({removal_reason})", offset_list = few(offsets, ", ")),
     };
     groups.iter().map(group).collect::<Vec<_>>().join("; ")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_duration_has_at_most_two_units() {
-        let shown =
-            [0, 999, 90_000, 3_600_000, 86_430_000, 93_600_000].map(|ms| duration(Micros::from_millis(ms)));
-        assert_eq!(shown, ["0ms", "999ms", "1m 30s", "1h", "1d", "1d 2h"]);
-    }
 }

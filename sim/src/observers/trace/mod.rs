@@ -1,22 +1,23 @@
-//! Human-readable output of a simulation run: a timeline of its events, at three levels of detail, and tables.
+//! Human-readable output of a run: its story, at three levels of detail, and tables.
 //!
-//! - [`recorder`] receives each trace event (`Fact`) during the run. It turns the event into a line at once, while the
-//!   state that the line describes is still available.
-//! - [`lines`] and `client_lines` build the text for the protocol events that nodes report.
+//! - [`recorder`] receives each fact during the run. It turns the event into a line at once, while the state that the
+//!   line describes is still available.
+//! - [`lines`] and `client_lines` build the text for notes.
 //! - [`message_lines`] and `group_lines` build the text for requests and responses.
 //! - [`replicas`] builds the table of a partition's replicas.
 //! - [`names`] maps batches to the record names used in the scenario.
-//! - [`story`] lays out the whole timeline, using the line wrapping and columns of [`layout`].
+//! - [`story`] lays out the whole story, using the line wrapping and columns of [`layout`].
 
 pub(crate) mod audit_lines;
 mod client_lines;
 mod columns;
+pub(crate) mod duration;
 pub mod entry;
 pub mod fact;
 pub(crate) mod group_lines;
 pub mod json;
 pub mod kept;
-mod lanes;
+pub(crate) mod lanes;
 pub mod layout;
 pub mod lines;
 mod load_lines;
@@ -43,13 +44,13 @@ mod waits;
 use kafka::time::Micros;
 use std::sync::OnceLock;
 
-/// Trace events that are further apart in time than this are not merged into one printed line.
-const SAME_MOMENT: Micros = Micros(20_000);
+/// Facts that are further apart in time than this are not merged into one printed line.
+const MERGE_WINDOW: Micros = Micros(20_000);
 
 /// The highest level of detail that this process will print, if it has been set.
 static CLOSEST: OnceLock<Zoom> = OnceLock::new();
 
-/// The level of detail at which the timeline of a run is printed.
+/// The level of detail at which the story is printed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Zoom {
@@ -70,8 +71,8 @@ impl Zoom {
         let _ = CLOSEST.set(self);
     }
 
-    /// Returns the highest level of detail at which a run's timeline is recorded. Unless the program has set a limit,
-    /// all levels are recorded, because this library cannot know which level its caller will print.
+    /// Returns the highest level of detail at which the story is recorded. Unless the program has set a limit, all
+    /// levels are recorded, because this library cannot know which level its caller will print.
     fn closest() -> Zoom {
         CLOSEST.get().copied().unwrap_or(Zoom::Effects)
     }

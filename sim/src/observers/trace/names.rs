@@ -60,6 +60,15 @@ fn name(record: &Record) -> Option<Arc<str>> {
     }
 }
 
+/// Returns `COMMIT` or `ABORT` if the batch is a transaction marker.
+pub(crate) fn marker(batch: &RecordBatch) -> Option<&'static str> {
+    match ControlRecord::of(batch)? {
+        ControlRecord::Commit { .. } => Some("COMMIT"),
+        ControlRecord::Abort { .. } => Some("ABORT"),
+        ControlRecord::Other(_) => None,
+    }
+}
+
 impl Names {
     /// Stores the names of the records in a batch that a leader appended. A record's name is the value that the
     /// scenario gives it. Batches of unnamed records are not stored, because a workload can produce any number of them.
@@ -96,11 +105,7 @@ impl Names {
     /// Returns the names of the records in a batch, if all of them have one.
     fn read(batch: &RecordBatch) -> Option<BatchName> {
         let mut named = Vec::new();
-        let end = match ControlRecord::of(batch) {
-            Some(ControlRecord::Commit { .. }) => Some("COMMIT"),
-            Some(ControlRecord::Abort { .. }) => Some("ABORT"),
-            Some(ControlRecord::Other(_)) | None => None,
-        };
+        let end = marker(batch);
         named.extend(end.map(Arc::from));
         for record in batch.records().filter(|_| end.is_none()) {
             named.push(name(&record.ok()?)?);
@@ -108,8 +113,8 @@ impl Names {
         (!named.is_empty()).then(|| BatchName { records: named.into(), is_marker: end.is_some() })
     }
 
-    /// Marks the records in the offset range `portion` as processed by a consumer group. The run's output uses these
-    /// marks to name the records that the group processes twice.
+    /// Marks the records in the offset range `portion` as processed by a consumer group. The story uses these marks to
+    /// name the records that the group processes twice.
     pub fn on_work(&mut self, group: &Arc<str>, portion: &RecordRange) {
         let RecordRange { partition, from, to } = *portion;
         self.done_again.clear();

@@ -1,5 +1,5 @@
-//! Tracks leaders, committed offsets and group members that were already reported, so that a run's printed timeline can
-//! leave out repetitions. Tracking includes cluster startup, which is not printed.
+//! Tracks leaders, committed offsets and group members that were already reported, so that the story can leave out
+//! repetitions. Tracking includes cluster startup, which is not printed.
 
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// epoch.
 type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
-/// Remembers information that has already appeared in a run, so that the run's output does not repeat it: the partition
+/// Remembers information that has already appeared in a run, so that the story does not repeat it: the partition
 /// leaders that controllers sent to brokers, and each consumer group's committed offsets and members.
 #[derive(Clone, Default, Debug)]
 pub struct News {
@@ -22,7 +22,7 @@ pub struct News {
     committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
     /// Maps each group member id to the incarnation of the consumer process that joined under that id. Each restart of
     /// a process is a new incarnation.
-    lives: BTreeMap<Arc<str>, u32>,
+    incarnations: BTreeMap<Arc<str>, u32>,
     /// The KRaft partitions that are recovering from an unclean election, each with the elected leader and the offset
     /// of the election in the metadata log.
     unclean: BTreeMap<TopicPartition, (BrokerId, Offset)>,
@@ -38,12 +38,12 @@ impl News {
         to: BrokerId,
         partitions: &[(TopicPartition, Option<(BrokerId, LeaderEpoch)>)],
     ) -> bool {
-        let told = self.leaders.entry((api, to)).or_default();
+        let known = self.leaders.entry((api, to)).or_default();
         let mut is_news = api == ApiKey::StopReplica || partitions.is_empty();
         for (partition, named) in partitions {
             let Some((leader, epoch)) = *named else { continue };
             let leader = (leader, (api == ApiKey::LeaderAndIsr).then_some((by, epoch)));
-            is_news |= told.insert(*partition, leader) != Some(leader);
+            is_news |= known.insert(*partition, leader) != Some(leader);
         }
         is_news
     }
@@ -73,7 +73,7 @@ impl News {
 
     /// Forgets which partition leaders controllers have sent to a broker. Called when that broker has just started.
     pub fn forgets(&mut self, broker: BrokerId) {
-        self.leaders.retain(|(_, told), _| *told != broker);
+        self.leaders.retain(|(_, known), _| *known != broker);
     }
 
     /// Stores the offsets that a consumer group commits, and returns whether any of them changed. Often none did,
@@ -87,16 +87,16 @@ impl News {
         is_news
     }
 
-    /// Stores which incarnation of a consumer process joined its group under the member id `member`. `life` is the
-    /// incarnation number, which increases with each restart of the process.
-    pub fn joined(&mut self, member: &Arc<str>, life: u32) {
-        self.lives.insert(Arc::clone(member), life);
+    /// Stores which incarnation of a consumer process joined its group under the member id `member`. `incarnation` is
+    /// the incarnation number, which increases with each restart of the process.
+    pub fn joined(&mut self, member: &Arc<str>, incarnation: u32) {
+        self.incarnations.insert(Arc::clone(member), incarnation);
     }
 
     /// Returns which incarnation of the consumer process joined the group under the member id `member`. Each restart of
     /// a process is a new incarnation.
-    pub fn life_of(&self, member: &str) -> Option<u32> {
-        self.lives.get(member).copied()
+    pub fn incarnation_of(&self, member: &str) -> Option<u32> {
+        self.incarnations.get(member).copied()
     }
 }
 

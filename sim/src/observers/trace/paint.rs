@@ -1,4 +1,4 @@
-//! ANSI colours for the printed timeline of a run.
+//! ANSI colours for the story.
 
 /// Applies ANSI colours to text, if colours are enabled.
 pub(super) struct Paint {

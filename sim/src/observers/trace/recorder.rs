@@ -1,5 +1,4 @@
-//! The recorder turns the events of a simulation run into the lines of the run's printed timeline. It records nothing
-//! unless it is enabled.
+//! The recorder turns the events of a run into the lines of the story. It records nothing unless it is enabled.
 //!
 //! Each event (`Fact`) is formatted immediately, because record names and broker roles can change later. Events above
 //! the selected level of detail are neither formatted nor stored.
@@ -7,11 +6,11 @@
 //! Cluster startup is not printed. Until the first call of [`Recorder::step`], the recorder only tracks state such as
 //! record names.
 //!
-//! The timeline also has tables that show the state of a partition's replicas. A table is added when a replica changes
-//! its role or truncates its log. An `expect` step, which checks a condition, also adds one. Changes that are close in
-//! time share one table.
+//! The story also has tables that show the state of a partition's replicas. A table is added when a replica changes its
+//! role or truncates its log. An `expect` step, which checks a condition, also adds one. Changes that are close in time
+//! share one table.
 //!
-//! A cluster that serves real clients has a shorter timeline of limited size, which `live` records.
+//! A cluster that serves real clients has a shorter story of limited size, which `live` records.
 
 mod live;
 mod selection;
@@ -32,7 +31,7 @@ use super::replicas::{self, Replicas};
 use super::tables::Tables;
 use super::timer_lines::{self, Move, PendingMoves};
 use super::waits::Waits;
-use super::{SAME_MOMENT, Zoom};
+use super::{MERGE_WINDOW, Zoom};
 use crate::base::facts::{EventId, LifeEvent, Wait};
 use crate::base::nodes::Nodes;
 use crate::engine::net::Network;
@@ -45,17 +44,16 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Collects the entries of a run's printed timeline, in the order in which they happen.
+/// Collects the entries of the story, in the order in which they happen.
 #[derive(Clone, Default, Debug)]
 pub struct Recorder {
     on: bool,
     counts: bool,
-    telling: bool,
+    has_begun: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// The output line for the latest ZooKeeper event, if the selected level of detail hides that line. If a
-    /// correctness property is violated before the next event, the line is printed as a possible cause. Otherwise it is
-    /// discarded.
+    /// The output line for the latest ZooKeeper event, if the selected level of detail hides that line. If a property
+    /// is violated before the next event, the line is printed as a possible cause. Otherwise it is discarded.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -65,8 +63,8 @@ pub struct Recorder {
     tables: Tables,
     decided: BTreeSet<Decided>,
     noted: BTreeSet<&'static str>,
-    /// The names of the protocol event types that are already in the run's coverage data (`noted`). [`Recorder::count`]
-    /// checks this list first, to avoid inserting into that set for every event.
+    /// The names of the kinds of note that are already in the run's coverage data (`noted`). [`Recorder::count`] checks
+    /// this list first, to avoid inserting into that set for every event.
     counted: Vec<&'static str>,
     controller: Option<BrokerId>,
     waits: Waits,
@@ -75,7 +73,7 @@ pub struct Recorder {
     live: Option<Box<live::Live>>,
 }
 
-/// The simulation state that the recorder needs to describe a trace event.
+/// The simulation state that the recorder needs to describe a fact.
 #[derive(Copy, Clone)]
 pub struct Known<'a> {
     /// All nodes of the simulated cluster.
@@ -84,40 +82,40 @@ pub struct Known<'a> {
     pub ledger: &'a Ledger,
 }
 
-/// The time and cause of an entry in a run's printed timeline. `at` is the simulated time. `event` is the simulator
-/// event that produced the entry. `cause` is the earlier event that triggered `event`.
+/// The time and cause of an entry in the story. `at` is the simulated time. `event` is the event that produced the
+/// entry. `cause` is the earlier event that triggered `event`.
 #[derive(Copy, Clone)]
-struct Moment {
+struct Origin {
     at: Time,
     event: EventId,
     cause: EventId,
 }
 
 impl Recorder {
-    /// Creates the recorder of a run's printed timeline. If `wanted` is false, no timeline is recorded.
+    /// Creates the recorder of the story. If `wanted` is false, no story is recorded.
     pub fn new(wanted: bool) -> Recorder {
         Recorder { on: wanted, closest: Zoom::closest(), ..Recorder::default() }
     }
 
-    /// Starts collecting coverage data: which types of protocol event occur in the run, and which release-dependent
-    /// Kafka behaviours take effect. The data is collected even if the run's timeline is not being recorded.
+    /// Starts collecting coverage data: which kinds of note occur in the run, and which rules take effect. The data is
+    /// collected even if the story is not being recorded.
     pub fn count_notes(&mut self) {
         self.counts = true;
     }
 
-    /// Returns whether nodes should report their protocol events (`Note`) to the recorder.
+    /// Returns whether nodes should report their notes to the recorder.
     pub fn wants_notes(&self) -> bool {
         self.on || self.counts
     }
 
-    /// Adds a protocol event to the run's coverage data: the event's type, and any release-dependent Kafka behaviour
-    /// that affected the event. Does nothing unless [`Recorder::count_notes`] has enabled coverage collection.
+    /// Adds a note to the run's coverage data: its kind, and any rule that decided it. Does nothing unless
+    /// [`Recorder::count_notes`] has enabled coverage collection.
     #[inline]
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            // Add the name of this type of protocol event to the coverage data, unless it is already there. The names
-            // are static strings, so they are compared by address, which is faster than comparing their text.
+            // Add the name of this kind of note to the coverage data, unless it is already there. The names are static
+            // strings, so they are compared by address, which is faster than comparing their text.
             let name = note.name();
             if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
             {
@@ -127,12 +125,12 @@ impl Recorder {
         }
     }
 
-    /// Returns whether the run's events are being recorded for printing. If not, callers need not build trace events.
+    /// Returns whether the run's events are being recorded for printing. If not, callers need not build facts.
     pub fn is_on(&self) -> bool {
         self.on
     }
 
-    /// Returns the entries of the run's printed timeline that were recorded so far.
+    /// Returns the entries of the story that were recorded so far.
     pub fn entries(&self) -> &[Entry] {
         &self.entries
     }
@@ -149,12 +147,12 @@ impl Recorder {
         is_printed(line, Zoom::Story).then(|| line.text_with_repeats(self.others(line)))
     }
 
-    /// Returns the behaviours that differ between Kafka releases and that took effect while the run was being recorded.
+    /// Returns the rules that took effect while the run was being recorded.
     pub fn decided(&self) -> &BTreeSet<Decided> {
         &self.decided
     }
 
-    /// Returns the names of all protocol events that nodes reported in the recorded part of the run.
+    /// Returns the names of all notes that nodes reported in the recorded part of the run.
     pub fn noted(&self) -> &BTreeSet<&'static str> {
         &self.noted
     }
@@ -171,9 +169,8 @@ impl Recorder {
         }
     }
 
-    /// Adds a trace event (`fact`) that happened on `node` to the run's printed timeline. `event` is the id of the
-    /// simulator event that is being handled, such as the arrival of a message. `cause` is the id of the earlier
-    /// simulator event that triggered `event`.
+    /// Adds a fact that happened on `node` to the story. `event` is the id of the event that is being handled, such as
+    /// the arrival of a message. `cause` is the id of the earlier event that triggered `event`.
     #[inline]
     pub fn record(
         &mut self,
@@ -185,7 +182,7 @@ impl Recorder {
         known: Known<'_>,
     ) {
         if self.is_live() {
-            self.record_live(Moment { at, event, cause }, node, fact, known);
+            self.record_live(Origin { at, event, cause }, node, fact, known);
         } else if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
             // The selected level of detail hides this request or response. This is the common case: most events are
             // requests and responses, and the default level does not record them.
@@ -211,7 +208,7 @@ impl Recorder {
         let is_news = self.learn(event, at, node, &fact, known);
         // Print nothing during cluster startup. Also skip the simulator's "process started" event, because the process
         // itself reports that it has started.
-        if !self.telling || matches!(fact, Fact::Life(LifeEvent::Started, _)) {
+        if !self.has_begun || matches!(fact, Fact::Life(LifeEvent::Started, _)) {
             return;
         }
         if let Fact::Note(note) = fact {
@@ -229,8 +226,8 @@ impl Recorder {
         let mut table = fact.changed_replica().filter(|changed| self.tables.awaits(*changed));
         self.aside = None;
         if is_news || self.closest > Zoom::Story {
-            let moment = Moment { at, event, cause };
-            table = self.add_line_for(moment, node, &fact, is_news, known).or(table);
+            let origin = Origin { at, event, cause };
+            table = self.add_line_for(origin, node, &fact, is_news, known).or(table);
         }
         if let Some(partition) = table {
             self.queue_table(at, partition, nodes);
@@ -244,28 +241,26 @@ impl Recorder {
         }
     }
 
-    /// Marks a batch on a node's disk as failing its CRC check, so that the run's output can show the batch as
-    /// corrupted.
+    /// Marks a batch on a node's disk as failing its CRC check, so that the story can show the batch as corrupted.
     pub fn damaged(&mut self, node: NodeId, partition: TopicPartition, offset: Offset) {
         if self.on {
             self.replicas.damaged(node, partition, offset);
         }
     }
 
-    /// Returns whether the periodic check for blocked clients is due. The check reports long client waits in the run's
-    /// output.
+    /// Returns whether the periodic check for blocked clients is due. The check reports long client waits in the story.
     #[inline]
     pub fn asks_for_waits(&self, now: Time) -> bool {
-        self.on && self.telling && self.waits.are_due(now)
+        self.on && self.has_begun && self.waits.are_due(now)
     }
 
-    /// Returns the clients that have been blocked long enough to be reported in the run's output, and what each is
-    /// waiting for.
+    /// Returns the clients that have been blocked long enough to be reported in the story, and what each is waiting
+    /// for.
     pub fn long_waits(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
-        self.waits.look(nodes, network)
+        self.waits.update(nodes, network)
     }
 
-    /// Stores which broker is the controller at the end of cluster startup, where the run's printed timeline starts.
+    /// Stores which broker is the controller at the end of cluster startup, where the story starts.
     pub fn begin(&mut self, controller: Option<BrokerId>) {
         self.controller = controller;
     }
@@ -281,10 +276,10 @@ impl Recorder {
         self.controller
     }
 
-    /// Adds the heading of a scenario step to the run's printed timeline.
+    /// Adds the heading of a scenario step to the story.
     pub fn step(&mut self, at: Time, heading: &str) {
         if self.on {
-            self.telling = true;
+            self.has_begun = true;
             self.add_timer_moves(at);
             self.repeats.begin_step();
             self.draw();
@@ -292,7 +287,7 @@ impl Recorder {
         }
     }
 
-    /// Adds a remark, question or answer of the scenario's author to the run's printed timeline.
+    /// Adds a remark, question or answer of the scenario's author to the story.
     pub fn say(&mut self, voice: Voice, text: &str) {
         if self.on {
             self.repeats.begin_step();
@@ -301,10 +296,10 @@ impl Recorder {
         }
     }
 
-    /// Adds a table with the current state of a partition's replicas to the run's printed timeline. If `remembered` is
-    /// true, the leader's row also shows each follower's log end offset as the leader knows it.
+    /// Adds a table with the current state of a partition's replicas to the story. If `remembered` is true, the
+    /// leader's row also shows each follower's log end offset as the leader knows it.
     pub fn table(&mut self, partition: TopicPartition, remembered: bool, nodes: &Nodes) {
-        if self.on && self.telling && !self.is_live() {
+        if self.on && self.has_begun && !self.is_live() {
             self.draw();
             let mut rows = self.replicas.table(partition, &self.names, nodes);
             if remembered {
@@ -316,10 +311,10 @@ impl Recorder {
         }
     }
 
-    /// Appends the report of a violated correctness property to the run's printed timeline.
+    /// Appends the report of a violated property to the story.
     pub fn violated(&mut self, at: Time, property: &str, report: &[String]) {
         if self.on {
-            self.telling = true;
+            self.has_begun = true;
             self.add_timer_moves(at);
             self.promote_cause(at);
             self.draw();
@@ -327,9 +322,9 @@ impl Recorder {
         }
     }
 
-    /// Makes the run's output show a ZooKeeper change that came immediately before a property violation. Such a change
-    /// may be the cause, but the default level of detail normally hides it. No other line reveals the change, because
-    /// the node that wrote the znode is still waiting for ZooKeeper's response.
+    /// Makes the story show a ZooKeeper change that came immediately before a property violation. Such a change may be
+    /// the cause, but the default level of detail normally hides it. No other line reveals the change, because the node
+    /// that wrote the znode is still waiting for ZooKeeper's response.
     fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -348,7 +343,7 @@ impl Recorder {
         }
     }
 
-    /// Called at the end of the run. Adds the tables of replica state that are still queued to the run's output.
+    /// Called at the end of the run. Adds the tables of replica state that are still queued to the story.
     pub fn finish(&mut self) {
         self.draw();
         self.report_traffic();
@@ -410,7 +405,7 @@ impl Recorder {
                 if matches!(note, ReplicaNote::Truncated { .. } | ReplicaNote::Recovered { .. }) {
                     self.replicas.cut(node, *partition, nodes);
                 }
-                self.replicas.look(node, *partition, nodes);
+                self.replicas.observe(node, *partition, nodes);
             }
             Fact::Life(LifeEvent::LostPower | LifeEvent::DiskDamaged, _) => self.replicas.lose(node),
             _ => {}
@@ -418,11 +413,11 @@ impl Recorder {
         true
     }
 
-    /// Adds a line about an event to the run's output, unless the selected level of detail hides the event. If a table
-    /// of a partition's replicas should be printed after the line, returns that partition.
+    /// Adds a line about an event to the story, unless the selected level of detail hides the event. If a table of a
+    /// partition's replicas should be printed after the line, returns that partition.
     fn add_line_for(
         &mut self,
-        moment: Moment,
+        origin: Origin,
         node: NodeId,
         fact: &Fact<'_>,
         is_news: bool,
@@ -430,15 +425,15 @@ impl Recorder {
     ) -> Option<TopicPartition> {
         // Some events, such as the arrival of a request, are recorded before the node has handled them. The output line
         // for such an event shows the cluster state as it was just before the event.
-        let before = EventId(moment.event.0.saturating_sub(1));
-        let as_of = if fact.is_before_step() { before } else { moment.event };
+        let before = EventId(origin.event.0.saturating_sub(1));
+        let as_of = if fact.is_before_step() { before } else { origin.event };
         let many = self.lanes.many(as_of, nodes);
         // Build the output line for a ZooKeeper event even if the selected level of detail hides that line. If a
-        // correctness property is violated right after the event, the line is printed as a possible cause.
+        // property is violated right after the event, the line is printed as a possible cause.
         let is_cause = matches!(fact, Fact::Note(Note::ZooKeeper(_)));
         let closest = if is_cause { Zoom::Effects } else { self.closest };
-        let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
-        let mut wording = word(fact, &scene)?;
+        let context = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
+        let mut wording = word(fact, &context)?;
         if !is_news {
             wording.zoom = wording.zoom.max(Zoom::Messages);
         }
@@ -446,15 +441,20 @@ impl Recorder {
             return None;
         }
         let table = wording.table;
-        let kept = Kept::of(fact, &scene);
+        let kept = Kept::of(fact, &context);
         let lanes = self.lanes.draw(as_of, nodes);
         for (task, after, note) in timer_lines::moves_of(fact) {
-            let (moved, moment) = (Fact::Note(&note), Moment { at: moment.at + after, ..moment });
-            let line =
-                line(moment, Kept::of(&moved, &scene), word(&moved, &scene)?, Arc::clone(&lanes), &scene);
+            let (moved, origin) = (Fact::Note(&note), Origin { at: origin.at + after, ..origin });
+            let line = line(
+                origin,
+                Kept::of(&moved, &context),
+                word(&moved, &context)?,
+                Arc::clone(&lanes),
+                &context,
+            );
             self.timer_moves.insert(Move { task, line, kind: Kind::of(&moved) });
         }
-        let line = line(moment, kept, wording, lanes, &scene);
+        let line = line(origin, kept, wording, lanes, &context);
         if line.zoom > self.closest {
             self.aside = Some(line);
         } else {
@@ -476,8 +476,8 @@ impl Recorder {
         if self.tables.are_due(line.at) {
             self.draw();
         }
-        // A timer task's move to a lower wheel is not a simulation event. Its output line therefore copies the event
-        // number and the broker status columns of the previous line.
+        // A timer task's move to a lower wheel is not an event. Its output line therefore copies the event number and
+        // the broker status columns of the previous line.
         if let Some(Entry::Line(last)) = self.entries.iter().rfind(|entry| matches!(entry, Entry::Line(_))) {
             (line.event, line.until, line.lanes) = (last.until, last.until, Arc::clone(&last.lanes));
         }
@@ -497,7 +497,7 @@ impl Recorder {
             && !last.items.is_empty()
             && last.zoom == line.zoom
             && last.is_similar(&line)
-            && line.at.since(last.at) <= SAME_MOMENT
+            && line.at.since(last.at) <= MERGE_WINDOW
         {
             last.items.append(&mut line.items);
             last.facts.append(&mut line.facts);
@@ -529,7 +529,7 @@ impl Recorder {
         self.tables.ask(at, partition, rows);
     }
 
-    /// Adds all queued tables of replica state to the run's printed timeline, and empties the queue.
+    /// Adds all queued tables of replica state to the story, and empties the queue.
     fn draw(&mut self) {
         for (partition, rows) in self.tables.take() {
             self.push(Entry::Table { partition, rows });
@@ -537,10 +537,10 @@ impl Recorder {
     }
 }
 
-/// Builds the printed line for a trace event.
-fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &Scene<'_>) -> Line {
-    let Scene { node, nodes, .. } = *scene;
-    let Moment { at, event, cause } = moment;
+/// Builds the printed line for a fact.
+fn line(origin: Origin, kept: Kept, wording: Wording, lanes: Arc<str>, context: &Scene<'_>) -> Line {
+    let Scene { node, nodes, .. } = *context;
+    let Origin { at, event, cause } = origin;
     let Wording { zoom, of, before, item, after, several, records, decided, gathers, once, .. } = wording;
     // Print the controller's name with its broker id. Every broker runs a controller, and two controllers may both
     // consider themselves active.
@@ -580,7 +580,7 @@ fn find_mergeable(entries: &[Entry], new: &Line) -> Option<usize> {
     for (place, entry) in entries.iter().enumerate().rev() {
         match entry {
             Entry::Line(line) if line.zoom > new.zoom => continue,
-            Entry::Line(line) if line.who != new.who || new.at.since(line.at) > SAME_MOMENT => return None,
+            Entry::Line(line) if line.who != new.who || new.at.since(line.at) > MERGE_WINDOW => return None,
             Entry::Line(line) if line.is_similar(new) => return Some(place),
             Entry::Line(_) => continue,
             _ => return None,

@@ -1,5 +1,5 @@
-//! Summarizes repeated lines in a run's printed timeline: the first few are printed in full, and the last printed line
-//! shows how many more there were.
+//! Summarizes repeated lines in the story: the first few are printed in full, and the last printed line shows how many
+//! more there were.
 //!
 //! 1. Two lines are repetitions if they describe the same type of event, even if their partitions, records or offsets
 //!    differ.
@@ -21,8 +21,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-/// Limits the length of a run's output: during one scenario step, at most this many lines are printed about the same
-/// kind of event. Further lines are only counted.
+/// Limits the length of the story: during one scenario step, at most this many lines are printed about the same kind of
+/// event. Further lines are only counted.
 const MOST: u32 = 12;
 /// Limits the output about the controller's event queue. At most this many lines are printed per scenario step for each
 /// event type, such as `BrokerChange`.
@@ -37,12 +37,12 @@ const REPEAT_WINDOW_IN_STEP: Micros = Micros(10_000_000);
 /// The maximum number of partitions, or of values such as record names, that the summary of a repeated output line
 /// lists.
 const NAMED: usize = 6;
-/// The maximum number of repeated lines that are kept in memory after being omitted from a run's output. They are kept
-/// so that the `trial why` command can search them for the causes of a failure.
+/// The maximum number of repeated lines that are kept in memory after being omitted from the story. They are kept so
+/// that the `trial why` command can search them for the causes of a failure.
 const KEPT: usize = 10_000;
 
-/// The category of an event in a run's printed timeline. Lines about events of one category are counted together when
-/// the output omits repeated lines.
+/// The category of an event in the story. Lines about events of one category are counted together when the output omits
+/// repeated lines.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Kind {
     name: &'static str,
@@ -51,8 +51,8 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// Classifies an event so that repeated events of the same kind can be summarized in a run's output. Returns `None`
-    /// for an event that must be printed every time.
+    /// Classifies an event so that repeated events of the same kind can be summarized in the story. Returns `None` for
+    /// an event that must be printed every time.
     pub fn of(fact: &Fact<'_>) -> Option<Kind> {
         let kind = |name, detail| Some(Kind { name, detail, most: MOST });
         match fact {
@@ -71,8 +71,8 @@ impl Kind {
     }
 }
 
-/// Returns the subtype of a protocol event, such as "unclean" for an unclean leader election. The output limits
-/// repeated lines separately for each subtype, so that many clean elections do not hide an unclean one.
+/// Returns the subtype of a note, such as "unclean" for an unclean leader election. The output limits repeated lines
+/// separately for each subtype, so that many clean elections do not hide an unclean one.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -117,10 +117,10 @@ struct Printed {
 /// A summary of the repetitions of a line that are counted instead of printed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct RepeatSummary {
-    /// How many repetitions of a line were omitted from the run's output. This count is printed in their place.
+    /// How many repetitions of a line were omitted from the story. This count is printed in their place.
     pub count: u64,
-    /// The time of the last repetition of an output line. The run's output omits the repetitions, and prints this time
-    /// in their summary.
+    /// The time of the last repetition of an output line. The story omits the repetitions, and prints this time in
+    /// their summary.
     pub until: Time,
     /// The name of the node that the printed line is about. The line's omitted repetitions may be about other nodes.
     by: Arc<str>,
@@ -135,7 +135,7 @@ pub(super) struct RepeatSummary {
     pub items: Few<String>,
 }
 
-/// A size-limited list for summaries in a run's output. It keeps only the first few distinct values that are added.
+/// A size-limited list for summaries in the story. It keeps only the first few distinct values that are added.
 #[derive(Clone, Debug)]
 pub(super) struct Few<T> {
     /// The first distinct values that were added to this list. The constant `NAMED` limits how many are stored.
@@ -151,8 +151,8 @@ impl<T> Default for Few<T> {
 }
 
 impl<T: PartialEq + Clone + Display> Few<T> {
-    /// Formats this size-limited list for a run's output, with commas between the values. Ends in `…` if more values
-    /// were added than the list can hold.
+    /// Formats this size-limited list for the story, with commas between the values. Ends in `…` if more values were
+    /// added than the list can hold.
     pub fn in_words(&self) -> String {
         let first: Vec<String> = self.first.iter().map(T::to_string).collect();
         first.join(", ") + if self.more { " …" } else { "" }
@@ -168,7 +168,7 @@ impl<T: PartialEq + Clone + Display> Few<T> {
     }
 }
 
-/// Tracks the repeated lines in a run's printed timeline.
+/// Tracks the repeated lines in the story.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Repeats {
     ongoing_by_key: BTreeMap<OngoingKey, Ongoing>,

@@ -1,4 +1,4 @@
-//! Builds the table that shows the state of all replicas of a partition in a run's output.
+//! Builds the table that shows the state of all replicas of a partition in the story.
 
 use super::names::Names;
 use crate::base::nodes::{Nodes, Status};
@@ -15,19 +15,6 @@ const SHOWN: usize = 9;
 /// The mark for the last stable offset in a log's table row. `read_committed` consumers stop there.
 pub const LAST_STABLE: &str = "~";
 
-/// Returns one status character per broker, such as `L` for leader or `#` for down, separated by spaces. A broker's
-/// role refers to the partitions in `focus`.
-#[deprecated(
-    since = "0.1.1",
-    note = "use the field `Line::lanes` instead. It has one status character per broker, such as `L` for leader"
-)]
-pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
-    let mut sorted = focus.to_vec();
-    sorted.sort_unstable();
-    let symbols = super::lanes::symbols(&sorted, nodes, |_, broker| super::lanes::leads(broker, &sorted));
-    symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
-}
-
 /// The state that a replica had when its broker was last running. The broker's disk still holds this state, unless the
 /// disk has lost data since then.
 #[derive(Clone, Debug)]
@@ -42,7 +29,7 @@ struct Last {
     lost: bool,
 }
 
-/// The last known state of each partition replica. It lets a run's output show the replicas of brokers that are down.
+/// The last known state of each partition replica. It lets the story show the replicas of brokers that are down.
 #[derive(Clone, Default, Debug)]
 pub struct Replicas {
     last: Arc<BTreeMap<(NodeId, TopicPartition), Last>>,
@@ -52,7 +39,7 @@ pub struct Replicas {
 
 impl Replicas {
     /// Stores the current state of a replica after it has changed.
-    pub fn look(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
+    pub(crate) fn observe(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
         let Some(view) = nodes.broker(node).and_then(|broker| broker.replica(partition)) else { return };
         let (batches, start) = (last_batches(view.log), view.log.start_offset());
         let (epoch, lost) = (view.leader_epoch, false);

@@ -1,16 +1,17 @@
-//! Lays out the printed timeline of a run, which is called its story. The timeline has:
+//! Lays out the story of a run. The story has:
 //!
 //! - a heading per scenario step, a status column per broker, and one line per event
-//! - to the right of an event, the name of any release-specific Kafka behaviour that the event depends on
+//! - to the right of an event, the name of any rule that the event depends on
 //! - tables of replica state and property violations, where they occur
 //! - at the end, the final state of every record
 
 use super::Zoom;
 use super::audit_lines::audit;
 use super::columns::{Columns, is_later, is_printed, printed_lines};
+use super::entry::{Entry, Line, Voice};
 use super::layout::{balanced, page, wrapped};
 use super::paint::Paint;
-use super::recorder::{Entry, Line, Recorder, Voice};
+use super::recorder::Recorder;
 use super::replicas::LAST_STABLE;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::audit::Audit;
@@ -20,23 +21,23 @@ use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-/// The inputs for printing the timeline of a run.
+/// The inputs for printing the story.
 pub struct StoryInput<'a> {
     /// The scenario's title.
     pub title: &'a str,
     /// The scenario's description.
     pub about: &'a [String],
-    /// The name of the simulated Kafka release, as printed in the header of the run's output.
+    /// The name of the simulated Kafka release, as printed in the header of the story.
     pub era: String,
-    /// The release-dependent Kafka behaviours to list in the header of a run's output even if they had no effect on the
-    /// run. Each is a pair of name and value. Behaviours that did have an effect are listed automatically.
+    /// The rules to list in the header of the story even if they had no effect on the run. Each is a pair of name and
+    /// value. Behaviours that did have an effect are listed automatically.
     pub rules: Vec<(String, String)>,
     /// The Kafka settings that were given for this run to override those in the scenario file.
     pub set: &'a [String],
-    /// Extra lines for the header of a run's output. The first lines describe the cluster. Each remaining line names
-    /// another Kafka release in which the scenario has a different result, and gives the reason.
+    /// Extra lines for the header of the story. The first lines describe the cluster. Each remaining line names another
+    /// Kafka release in which the scenario has a different result, and gives the reason.
     pub otherwise: Vec<String>,
-    /// The recorder that holds the entries of the run's printed timeline.
+    /// The recorder that holds the entries of the story.
     pub recorder: &'a Recorder,
     /// The nodes at the end of the run.
     pub nodes: &'a Nodes,
@@ -56,7 +57,7 @@ pub struct Ending<'a> {
     pub longest_wait: Option<(TopicPartition, Micros)>,
     /// The lines that state the result of the run.
     pub verdict: &'a [String],
-    /// The conclusion that the scenario's author wrote for the reader (`lesson`), if any.
+    /// The scenario's `lesson`, if any.
     pub lesson: Option<&'a str>,
 }
 
@@ -70,18 +71,18 @@ const MOST_TABLES: usize = 8;
 /// The longest wait for an acknowledgement is reported only if the wait lasted at least this long.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// Formats the timeline of a run's events as text.
-pub fn tell(telling: &StoryInput<'_>) -> String {
-    let paint = Paint { color: telling.color };
+/// Formats the story as text.
+pub fn tell(input: &StoryInput<'_>) -> String {
+    let paint = Paint { color: input.color };
     let mut out = String::new();
-    let shown = Shown::of(telling);
-    heading(telling, &shown, &paint, &mut out);
-    let mut brokers: Vec<BrokerId> = telling.nodes.broker_nodes().map(|(broker, _)| broker).collect();
+    let shown = Shown::of(input);
+    heading(input, &shown, &paint, &mut out);
+    let mut brokers: Vec<BrokerId> = input.nodes.broker_nodes().map(|(broker, _)| broker).collect();
     brokers.sort();
-    let entries = telling.recorder.entries();
-    let columns = Columns::of(&brokers, printed_lines(entries, telling.zoom));
-    let begins = telling.recorder.first_controller().and_then(|broker| telling.nodes.broker_node(broker));
-    let begins = begins.map(|node| telling.nodes.name(node));
+    let entries = input.recorder.entries();
+    let columns = Columns::of(&brokers, printed_lines(entries, input.zoom));
+    let begins = input.recorder.first_controller().and_then(|broker| input.nodes.broker_node(broker));
+    let begins = begins.map(|node| input.nodes.name(node));
     let begins = begins.map_or(String::new(), |broker| format!("  {broker} is the controller"));
     let (unit, ids) = columns.head(&brokers);
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
@@ -97,7 +98,7 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
                 steps.push(heading);
                 continue;
             }
-            Entry::Line(line) if !is_printed(line, telling.zoom) => continue,
+            Entry::Line(line) if !is_printed(line, input.zoom) => continue,
             Entry::Table { .. } if !shown.tables.contains(&place) => continue,
             _ => headings(&std::mem::take(&mut steps), &paint, &mut out),
         }
@@ -105,8 +106,8 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
             Entry::Step { .. } => {}
             Entry::Words { voice, text } => words(*voice, text, &paint, &mut out),
             Entry::Line(line) => {
-                let text = match telling.zoom {
-                    Zoom::Story => line.text_with_repeats(telling.recorder.others(line)),
+                let text = match input.zoom {
+                    Zoom::Story => line.text_with_repeats(input.recorder.others(line)),
                     _ => line.text(),
                 };
                 let is_later = is_later(last, line);
@@ -130,7 +131,7 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
         }
     }
     headings(&steps, &paint, &mut out);
-    if let Some(ending) = &telling.ending {
+    if let Some(ending) = &input.ending {
         audit(ending.audit, &paint, &mut out);
         if let Some((partition, waited)) = ending.longest_wait.filter(|(_, waited)| *waited >= LONG_WAIT) {
             let waited = waited.millis();
@@ -142,8 +143,8 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
                 let _ = writeln!(out, "{}{part}", if index == 0 { "" } else { "  " });
             }
         }
-        if asks(telling) {
-            about(telling, &mut out);
+        if asks(input) {
+            about(input, &mut out);
         }
         for part in ending.lesson.map(|lesson| balanced(lesson, width())).unwrap_or_default() {
             let _ = writeln!(out, "{}", paint.bold(&part));
@@ -152,7 +153,7 @@ pub fn tell(telling: &StoryInput<'_>) -> String {
     out
 }
 
-/// The subset of the recorded tables of replica state that a run's output prints.
+/// The subset of the recorded tables of replica state that the story prints.
 struct Shown {
     /// Whether the cluster has several partitions. If so, each printed table of replicas is headed by its partition's
     /// name.
@@ -165,19 +166,19 @@ struct Shown {
 }
 
 impl Shown {
-    /// Selects which tables of replica state to print in a run's output. A record is called named if it has a short
-    /// value, such as `m1`.
+    /// Selects which tables of replica state to print in the story. A record is called named if it has a short value,
+    /// such as `m1`.
     ///
     /// 1. A table with a named record is selected.
     /// 2. A table without records is selected only if the cluster has a single partition.
     /// 3. A table with only unnamed records is selected only as part of a series of consecutive tables. Rule 1 or 2
     ///    must select another table in that series.
-    fn of(telling: &StoryInput<'_>) -> Shown {
-        let many = telling.nodes.control_plane().partitions().len() > 1;
+    fn of(input: &StoryInput<'_>) -> Shown {
+        let many = input.nodes.control_plane().partitions().len() > 1;
         // Skip the lines that are hidden at this level of detail. Two tables of replica state then count as consecutive
         // if only hidden lines come between them.
-        let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
-            Entry::Line(line) => is_printed(line, telling.zoom),
+        let entries = input.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
+            Entry::Line(line) => is_printed(line, input.zoom),
             _ => true,
         });
         let entries: Vec<(usize, &Entry)> = entries.collect();
@@ -242,32 +243,32 @@ fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
 
 /// Returns whether the scenario contains a question for the reader. If so, the scenario's description is printed last,
 /// because the description could reveal the answer.
-fn asks(telling: &StoryInput<'_>) -> bool {
-    let entries = telling.recorder.entries().iter();
+fn asks(input: &StoryInput<'_>) -> bool {
+    let entries = input.recorder.entries().iter();
     entries.into_iter().any(|entry| matches!(entry, Entry::Words { voice: Voice::Asks, .. }))
 }
 
-fn about(telling: &StoryInput<'_>, out: &mut String) {
-    for part in telling.about.iter().flat_map(|line| balanced(line, width())) {
+fn about(input: &StoryInput<'_>, out: &mut String) {
+    for part in input.about.iter().flat_map(|line| balanced(line, width())) {
         let _ = writeln!(out, "  {part}");
     }
 }
 
-fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut String) {
-    for part in wrapped(telling.title, width()) {
+fn heading(input: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut String) {
+    for part in wrapped(input.title, width()) {
         let _ = writeln!(out, "{}", paint.bold(&part));
     }
-    if !asks(telling) {
-        about(telling, out);
+    if !asks(input) {
+        about(input, out);
     }
-    let mut rules = telling.rules.clone();
-    for Decided { rule, value } in telling.recorder.decided() {
+    let mut rules = input.rules.clone();
+    for Decided { rule, value } in input.recorder.decided() {
         if !rules.iter().any(|(name, _)| name == rule) {
             rules.push(((*rule).to_owned(), (*value).to_owned()));
         }
     }
-    let indent = 4 + telling.era.len();
-    let mut line = format!("era {}", telling.era);
+    let indent = 4 + input.era.len();
+    let mut line = format!("era {}", input.era);
     let room = if rules.is_empty() { "" } else { "   release-specific rules:" };
     line.push_str(room);
     for (rule, value) in rules {
@@ -279,17 +280,17 @@ fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut Str
         line.push_str(&next);
     }
     let _ = writeln!(out, "{line}");
-    let set = (!telling.set.is_empty()).then(|| format!("set: {}", telling.set.join("   ")));
-    for line in set.iter().chain(&telling.otherwise) {
+    let set = (!input.set.is_empty()).then(|| format!("set: {}", input.set.join("   ")));
+    for line in set.iter().chain(&input.otherwise) {
         for part in wrapped(line, width() - indent - 3) {
             let _ = writeln!(out, "{:indent$}   {part}", "");
         }
     }
-    if telling.recorder.is_live() {
+    if input.recorder.is_live() {
         let _ = writeln!(out, "{}\n", paint.dim("each broker is  · running  # down  z paused"));
         return;
     }
-    let partitions = telling.nodes.control_plane().partitions();
+    let partitions = input.nodes.control_plane().partitions();
     let running_broker_legend = match partitions.len() {
         1 => "L leader  f follower  · neither",
         _ => "0-9 is the broker's leader count",
@@ -301,39 +302,39 @@ fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut Str
     for part in format!("{of_brokers}{between}{of_logs}").lines() {
         let _ = writeln!(out, "{}", paint.dim(part));
     }
-    let marks = marks(telling, shown);
-    if !marks.is_empty() {
-        let _ = writeln!(out, "{}", paint.dim(&marks.join("  ")));
+    let legend = legend(input, shown);
+    if !legend.is_empty() {
+        let _ = writeln!(out, "{}", paint.dim(&legend.join("  ")));
     }
     let _ = writeln!(out);
 }
 
 /// Returns the legend for the symbols that occur in the printed replica logs.
-fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
-    let entries = telling.recorder.entries();
+fn legend(input: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
+    let entries = input.recorder.entries();
     let cells = shown.tables.iter().flat_map(|place| match &entries[*place] {
         Entry::Table { rows, .. } => rows.iter().flat_map(|row| row[3].split_whitespace()).collect(),
         _ => Vec::new(),
     });
     let cells: Vec<&str> = cells.collect();
     let has = |is: &dyn Fn(&str) -> bool| cells.iter().any(|cell| is(cell));
-    let mut marks = Vec::new();
+    let mut legend = Vec::new();
     if has(&|cell| cell.starts_with('#')) {
-        marks.push("#12 stands for the record at offset 12");
+        legend.push("#12 stands for the record at offset 12");
     }
     if has(&|cell| cell == LAST_STABLE) {
-        marks.push("~ is the last stable offset: read_committed consumers stop there");
+        legend.push("~ is the last stable offset: read_committed consumers stop there");
     }
     if has(&|cell| cell == "…") {
-        marks.push("… earlier records are not shown");
+        legend.push("… earlier records are not shown");
     }
     if has(&|cell| cell == "?") {
-        marks.push("? means the log is unknown until broker restart");
+        legend.push("? means the log is unknown until broker restart");
     }
     if has(&|cell| cell.ends_with('!')) {
-        marks.push("! marks a batch that fails its CRC check");
+        legend.push("! marks a batch that fails its CRC check");
     }
-    marks
+    legend
 }
 
 /// Writes text that the scenario's author addressed to the reader. The prefix is `»` for a remark, `?` for a question
@@ -353,10 +354,7 @@ fn words(voice: Voice, text: &str, paint: &Paint, out: &mut String) {
 
 fn print_line(line: &Line, text: &str, is_later: bool, columns: &Columns, paint: &Paint, out: &mut String) {
     let indent = columns.text();
-    let rule =
-        line.decided.map(|Decided { rule: release_specific_behaviour, value: variant_in_this_run }| {
-            format!("rule {release_specific_behaviour}: {variant_in_this_run}")
-        });
+    let rule = line.decided.map(|Decided { rule, value }| format!("rule {rule}: {value}"));
     let mut parts = wrapped(text, width().saturating_sub(indent));
     let head = columns.beside(line, is_later);
     let first = parts.remove(0);

@@ -1,7 +1,7 @@
 //! A print queue for the tables that show the state of a partition's replicas. A table is delayed briefly, so that
 //! changes that are close in time share one table.
 
-use super::SAME_MOMENT;
+use super::MERGE_WINDOW;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ pub(super) struct Tables {
     /// one partition.
     waiting: Vec<(TopicPartition, Rows)>,
     places: BTreeMap<TopicPartition, usize>,
-    drawn: BTreeMap<TopicPartition, Rows>,
+    printed: BTreeMap<TopicPartition, Rows>,
 }
 
 impl Tables {
@@ -49,7 +49,7 @@ impl Tables {
 
     /// Returns whether the queued tables of replica state should be printed now, because their delay has passed.
     pub fn are_due(&self, at: Time) -> bool {
-        !self.waiting.is_empty() && at > self.since + SAME_MOMENT
+        !self.waiting.is_empty() && at > self.since + MERGE_WINDOW
     }
 
     /// Empties the queue of tables that wait to be printed. Each table shows the replicas of one partition. Returns
@@ -64,9 +64,9 @@ impl Tables {
     /// Returns whether `rows` differ from the last printed table of this partition's replicas. If so, stores `rows` for
     /// the next comparison.
     pub fn is_new(&mut self, partition: TopicPartition, rows: &Rows) -> bool {
-        let is_new = self.drawn.get(&partition) != Some(rows);
+        let is_new = self.printed.get(&partition) != Some(rows);
         if is_new {
-            self.drawn.insert(partition, rows.clone());
+            self.printed.insert(partition, rows.clone());
         }
         is_new
     }

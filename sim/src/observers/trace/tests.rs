@@ -1,5 +1,4 @@
-//! Tests that the printed timeline of a run stays readable: ongoing conditions are printed once, and repeated lines are
-//! summarized.
+//! Tests that the story stays readable: ongoing conditions are printed once, and repeated lines are summarized.
 
 use super::Zoom;
 use super::layout::PAGE;
@@ -9,11 +8,11 @@ use crate::scenarios::run::run;
 use crate::scenarios::source::Source;
 use crate::scenarios::validate::validate;
 
-/// The tests in this file fail if the printed timeline of a run has more lines than this.
+/// The tests in this file fail if the story has more lines than this.
 const LONGEST: usize = 150;
 
-/// Runs a test scenario in its first Kafka release, and returns the run's printed timeline. Asserts that the timeline
-/// is neither too wide nor too long.
+/// Runs a test scenario in its first Kafka release, and returns the story. Asserts that the story is neither too wide
+/// nor too long.
 fn story_of(text: &str) -> String {
     let ready = validate(parse(Source::of("test.json", text)).unwrap(), None, &[]).unwrap();
     let result = run(&ready, &ready.eras[0], 0, true).unwrap();
@@ -23,7 +22,7 @@ fn story_of(text: &str) -> String {
     story
 }
 
-/// Returns the lines of a run's printed timeline that contain the substring `what`.
+/// Returns the lines of the story that contain the substring `what`.
 fn with<'a>(story: &'a str, what: &str) -> Vec<&'a str> {
     story.lines().filter(|line| line.contains(what)).collect()
 }
@@ -122,8 +121,8 @@ fn control_characters_in_a_title_are_escaped() {
     assert!(story.starts_with(r"clear\u001b[2J verdict: holds"), "{story}");
 }
 
-/// Returns the printed timeline of a run in which the scenario step `how` takes down a partition's leader. The
-/// partition has three replicas. A record is produced after that step.
+/// Returns the story in which the scenario step `how` takes down a partition's leader. The partition has three
+/// replicas. A record is produced after that step.
 fn a_leader_is_gone(how: &str) -> String {
     story_of(&format!(
         r#"{{

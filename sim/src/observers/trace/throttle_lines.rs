@@ -5,13 +5,13 @@ use kafka::config::ThrottleSide;
 use kafka::note::ReplicaNote;
 
 /// Returns the text for an event of a replication throttle. Returns `None` for other events.
-pub(super) fn text(note: &ReplicaNote, scene: &Scene<'_>) -> Option<String> {
+pub(super) fn text(note: &ReplicaNote, context: &Scene<'_>) -> Option<String> {
     let (action, side, rate) = match *note {
         ReplicaNote::LeaderThrottled { follower, rate } => {
-            (format!("THROTTLES {}", scene.broker(follower)), ThrottleSide::Leader, rate)
+            (format!("THROTTLES {}", context.broker(follower)), ThrottleSide::Leader, rate)
         }
         ReplicaNote::InSyncFetchDelayed { follower, rate } => {
-            (format!("DELAYS the in-sync follower {}", scene.broker(follower)), ThrottleSide::Leader, rate)
+            (format!("DELAYS the in-sync follower {}", context.broker(follower)), ThrottleSide::Leader, rate)
         }
         ReplicaNote::FollowerThrottled { rate } => {
             ("THROTTLES its fetches".to_owned(), ThrottleSide::Follower, rate)

@@ -1,4 +1,4 @@
-//! The lines of a run's output that show a delayed Produce request in the purgatory's timing wheels.
+//! The lines of the story that show a delayed Produce request in the purgatory's timing wheels.
 //!
 //! A simulated broker does not wake up when a bucket expires. It reports all the buckets of a timer task when it adds
 //! the task, and each move to a lower wheel is printed when the run reaches the time of that move. The moves of a task

@@ -1,5 +1,5 @@
-//! Builds the lines about transactions in a run's printed timeline. These lines describe requests, responses, tool
-//! output and the events that the transaction coordinator reports.
+//! Builds the lines about transactions in the story. These lines describe requests, responses, tool output and the
+//! events that the transaction coordinator reports.
 
 use super::Zoom;
 use super::lines::{Wording, plain};
@@ -81,7 +81,7 @@ pub(super) fn end_response(answer: &EndTxnResponse, era: &Era) -> String {
 }
 
 pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String {
-    joined(answer.partitions.iter().map(|(partition, told)| match told {
+    joined(answer.partitions.iter().map(|(partition, result)| match result {
         Ok(producers) => {
             let open_count = producers.iter().filter(|producer| producer.transaction.is_some()).count();
             let producer_count = producers.len();
@@ -106,11 +106,11 @@ pub(super) fn listed(all: &[TransactionListing]) -> String {
 }
 
 /// Describes a transaction as `kafka-transactions.sh describe` does.
-pub(super) fn description(told: &TransactionDescription) -> String {
-    let partitions: Vec<String> = told.partitions.iter().map(ToString::to_string).collect();
+pub(super) fn description(transaction: &TransactionDescription) -> String {
+    let partitions: Vec<String> = transaction.partitions.iter().map(ToString::to_string).collect();
     let partitions = if partitions.is_empty() { "no partition".to_owned() } else { partitions.join(", ") };
-    let (state, timeout) = (told.state.name(), told.timeout.millis());
-    let producer_id_and_epoch = producer(told.producer);
+    let (state, timeout) = (transaction.state.name(), transaction.timeout.millis());
+    let producer_id_and_epoch = producer(transaction.producer);
     format!("transaction is {state} with {partitions}; {producer_id_and_epoch}; timeout {timeout} ms")
 }
 

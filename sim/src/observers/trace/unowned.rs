@@ -1,7 +1,7 @@
 //! Finds partitions that a stable group subscribes to, but has assigned to none of its members.
 //!
-//! Nothing else in the run's output would mention these partitions. No client is waiting for a response, and no error
-//! is reported.
+//! Nothing else in the story would mention these partitions. No client is waiting for a response, and no error is
+//! reported.
 
 use super::group_lines::member_on;
 use super::layout::few;
@@ -14,8 +14,8 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Finds partitions that a stable consumer group subscribes to but has assigned to none of its members. Returns one
-/// explanation (`Wait`) for each affected group and topic. The run's output attributes the explanation to the first
-/// member that subscribes to the topic.
+/// explanation (`Wait`) for each affected group and topic. The story attributes the explanation to the first member
+/// that subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {

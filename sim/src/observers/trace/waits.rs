@@ -1,5 +1,4 @@
-//! Explains long client waits in a run's printed timeline. Each line says what a client is waiting for, and what causes
-//! the delay.
+//! Explains long client waits in the story. Each line says what a client is waiting for, and what causes the delay.
 //!
 //! All clients are checked every second. A wait is reported if it has lasted for [`LONG`] and its cause is known. Known
 //! causes include:
@@ -44,7 +43,7 @@ pub(super) struct Waits {
 struct Since {
     began: Time,
     /// The reason for the client's wait, as last printed. `None` if the wait has not been printed yet.
-    told: Option<String>,
+    reported: Option<String>,
 }
 
 impl Waits {
@@ -54,7 +53,7 @@ impl Waits {
     }
 
     /// Checks what all clients are waiting for. Returns the waits that should be printed at this time.
-    pub fn look(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
+    pub fn update(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
         let now = nodes.now;
         self.due = now + PERIOD;
         let before = std::mem::take(&mut self.since);
@@ -68,19 +67,20 @@ impl Waits {
                 Process::Consumer(consumer) => consumer.awaits(),
                 _ => continue,
             };
-            let scene = WaitContext { nodes, network, client };
+            let context = WaitContext { nodes, network, client };
             for awaited in awaited {
                 let key = (client, awaited);
-                let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
+                let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, reported: None });
                 // A client's long wait is normally printed only once. A wait for a coordinator or for topic metadata is
                 // printed again whenever its reason changes. Nothing else in the output would show such a change, for
                 // example the creation of a missing topic.
-                if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
+                if (since.reported.is_none()
+                    || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
-                    && let Some(wait) = scene.explain(awaited)
-                    && since.told.as_ref() != Some(&wait.why)
+                    && let Some(wait) = context.explain(awaited)
+                    && since.reported.as_ref() != Some(&wait.why)
                 {
-                    since.told = Some(wait.why.clone());
+                    since.reported = Some(wait.why.clone());
                     long.push((client, wait));
                 }
                 self.since.insert(key, since);
@@ -88,9 +88,10 @@ impl Waits {
         }
         let before = std::mem::take(&mut self.unowned);
         for (client, topic, wait) in unowned(nodes) {
-            let mut since = before.get(&(client, topic)).cloned().unwrap_or(Since { began: now, told: None });
-            if now.since(since.began) >= LONG && since.told.as_ref() != Some(&wait.why) {
-                since.told = Some(wait.why.clone());
+            let mut since =
+                before.get(&(client, topic)).cloned().unwrap_or(Since { began: now, reported: None });
+            if now.since(since.began) >= LONG && since.reported.as_ref() != Some(&wait.why) {
+                since.reported = Some(wait.why.clone());
                 long.push((client, wait));
             }
             self.unowned.insert((client, topic), since);

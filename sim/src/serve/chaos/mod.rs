@@ -90,7 +90,7 @@ impl<'a> Chaos<'a> {
     }
 
     /// Returns the next action that lets the cluster recover before the session ends, or the result of the recovery.
-    /// `due` is the time of the next simulation event.
+    /// `due` is the time of the next event.
     pub fn end(&mut self, due: Time, last_list: &mut u64) -> Ending {
         if self.recovery.is_some() {
             return Ending::Continue(Next::RunTo(due));

@@ -18,7 +18,7 @@ pub(crate) struct Journal {
     pub end: Time,
 }
 
-/// A callback that is told what happens during a replay, such as each event and each step.
+/// A callback for each event, request and step of a replay.
 pub(crate) type Observer<'a> = &'a mut dyn FnMut(&World, Observed<'_>);
 
 /// An [`Outside`] that replays the recorded inputs of a [`Journal`], without waiting for the wall clock.

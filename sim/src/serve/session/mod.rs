@@ -77,7 +77,7 @@ pub(crate) enum Input {
     Slipped(Micros),
 }
 
-/// Something that a session tells the world outside.
+/// Something that a session reports to its server.
 #[derive(Clone, Debug)]
 pub(crate) enum Output {
     /// The response to the oldest unanswered frame of a connection, in pieces. It has no pieces for `acks=0`.
@@ -124,7 +124,7 @@ pub(crate) trait Outside {
     fn output(&mut self, output: Output);
     /// Reads the current state of the session without changing it. Called in response to [`Next::Inspect`].
     fn inspect(&mut self, ready: &ValidScenario, run: &Inspection<'_, '_>);
-    /// Is told what happens in the session, such as each event and each step. It cannot change the session.
+    /// The callback for each event, request and step of the session. It cannot change the session.
     fn observe(&mut self, _: &World, _: Observed<'_>) {}
 }
 

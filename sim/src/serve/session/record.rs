@@ -50,7 +50,7 @@ pub(crate) struct Writer {
     size: u64,
     /// The largest size of the file, in bytes.
     limit: u64,
-    /// Why recording has stopped, until the user is told.
+    /// Why recording has stopped, until that is reported to the user.
     warning: Option<String>,
     entry: Vec<u8>,
 }

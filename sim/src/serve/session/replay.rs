@@ -21,7 +21,7 @@ pub(crate) struct Replayed {
 /// Where a replay first differs from its recording: between the last equal checkpoint and the next one.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Difference {
-    /// Which hash differs: `events` if the simulation events differ, or `responses` if only the response frames do.
+    /// Which hash differs: `events` if the events differ, or `responses` if only the response frames do.
     what: &'static str,
     from_ms: u64,
     to_ms: u64,

@@ -10,11 +10,11 @@ use crate::scenarios::report;
 use crate::simulation::World;
 use crate::tools::view::{self, ViewModel};
 
-/// Returns the timeline of a session, followed by its verdict.
+/// Returns the story of a session, followed by its verdict.
 pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {
-    let timeline = report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
+    let story = report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
     let verdict: String = Verdict::of(snapshot).lines().into_iter().map(|line| line + "\n").collect();
-    format!("{timeline}\n{}", harmless_page(&verdict, false))
+    format!("{story}\n{}", harmless_page(&verdict, false))
 }
 
 /// Returns what `trial view` shows of a session that was replayed with [`World::keep_moments`].

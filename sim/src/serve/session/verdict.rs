@@ -7,7 +7,7 @@ pub(crate) use crate::observers::checkers::external::RecordId;
 
 use super::Snapshot;
 use crate::observers::checkers::Violation;
-use crate::observers::checkers::audit::{Audited, Fate};
+use crate::observers::checkers::audit::{AuditedRecord, RecordFate};
 use crate::observers::checkers::external::{ApplicationAccount, ApplicationLoss, Judgement, Skipped};
 use crate::observers::checkers::ledger::Outcome;
 use crate::scenarios::run::RunResult;
@@ -78,7 +78,7 @@ struct Records {
 struct LostRecord {
     topic: String,
     partition: i32,
-    /// The offset that the producer was told.
+    /// The offset that the producer received.
     offset: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<Box<str>>,
@@ -218,28 +218,37 @@ impl Records {
             skipped: skipped.iter().take(MOST_LISTED).map(SkippedOffsets::of).collect(),
             ..Records::default()
         };
-        for ((record, removed), send) in result.audit.records.with_removals().zip(checks.ledger.sends()) {
-            let Outcome::Acked(_, offset) = *record.told.outcome() else { continue };
+        for (record, send) in result.audit.records.all().zip(checks.ledger.sends()) {
+            let Outcome::Acked(_, offset) = *record.result.outcome() else { continue };
             records.acknowledged += record.count;
             let id = |index| checks.record_id_in(send.id, index).map(Box::from);
             match &record.fate {
-                Fate::Kept | Fate::KeptFrom(_) | Fate::Duplicate(_) => {
+                RecordFate::Kept | RecordFate::KeptFrom(_) | RecordFate::Duplicate(_) => {
                     let below_start = match (&record.fate, offset) {
-                        (Fate::KeptFrom(start), Some(offset)) => u64::try_from(*start - offset).unwrap_or(0),
+                        (RecordFate::KeptFrom(start), Some(offset)) => {
+                            u64::try_from(*start - offset).unwrap_or(0)
+                        }
                         _ => 0,
                     };
-                    let deleted =
-                        removed.map_or(0, |removed| removed.records).max(below_start).min(record.count);
+                    let deleted = record
+                        .removed
+                        .as_ref()
+                        .map_or(0, |removed| removed.records)
+                        .max(below_start)
+                        .min(record.count);
                     records.deleted += deleted;
                     records.kept += record.count - deleted;
                 }
-                Fate::Deleted(_) | Fate::TopicDeleted => records.deleted += record.count,
-                Fate::Aborted => records.aborted += record.count,
-                Fate::Open => records.in_open_transactions += record.count,
-                Fate::Waiting => records.unavailable += record.count,
-                Fate::NotPromised => records.untraced += record.count,
-                Fate::Lost { declared, how } => records.add_lost(&record, offset, (how, *declared), id),
-                Fate::Torn(marker) => {
+                RecordFate::Deleted(_)
+                | RecordFate::Expired(_)
+                | RecordFate::Compacted(_)
+                | RecordFate::TopicDeleted => records.deleted += record.count,
+                RecordFate::Aborted => records.aborted += record.count,
+                RecordFate::Open => records.in_open_transactions += record.count,
+                RecordFate::Waiting => records.unavailable += record.count,
+                RecordFate::NotPromised => records.untraced += record.count,
+                RecordFate::Lost { declared, how } => records.add_lost(&record, offset, (how, *declared), id),
+                RecordFate::Torn(marker) => {
                     let cause = format!("the committed transaction has an abort marker at offset {marker}");
                     records.add_lost(&record, offset, (&cause, None), id);
                 }
@@ -254,7 +263,7 @@ impl Records {
     /// Adds the records of a lost batch. `first` is the offset of the first record, and `id` returns a record's id.
     fn add_lost(
         &mut self,
-        batch: &Audited,
+        batch: &AuditedRecord,
         first: Option<Offset>,
         (cause, allowed_by): (&str, Option<&'static str>),
         id: impl Fn(usize) -> Option<Box<str>>,

@@ -1,17 +1,17 @@
 //! Selects the events and steps of a replayed session that led to its failure.
 //!
-//! [`led_to`] alone finds too little, because the timeline of a session has no line for each record. This module adds
-//! the events of the affected partition, and takes the acknowledgement of a lost record from the final check of all
-//! records (the audit).
+//! [`led_to`] alone finds too little, because the story of a session has no line for each record. This module adds the
+//! events of the affected partition, and takes the acknowledgement of a lost record from the final check of all records
+//! (the audit).
 
 use super::Observed;
 use super::failure::SessionFailure;
 use crate::base::facts::EventId;
-use crate::observers::checkers::audit::Fate;
+use crate::observers::checkers::audit::RecordFate;
 use crate::observers::checkers::external::ApplicationLoss;
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::trace::Zoom;
-use crate::observers::trace::recorder::Entry;
+use crate::observers::trace::entry::Entry;
 use crate::scenarios::run::RunResult;
 use crate::search::why::failure::Failure;
 use crate::search::why::report::in_words;
@@ -91,9 +91,9 @@ impl History {
     /// before, and the loss.
     fn of_application_loss(&self, result: &RunResult, loss: &ApplicationLoss) -> (Focus, Vec<Told>) {
         let mut focus = Focus { partition: None, at: result.ended, later: 0 };
-        let mut told = vec![remark(result.ended, "audit", format!("`{}` is LOST: {}", loss.id, loss.cause))];
-        let Some((partition, offset)) = loss.place else { return (focus, told) };
-        let acknowledged = result.audit.records.each().find_map(|batch| match *batch.told.outcome() {
+        let mut lines = vec![remark(result.ended, "audit", format!("`{}` is LOST: {}", loss.id, loss.cause))];
+        let Some((partition, offset)) = loss.place else { return (focus, lines) };
+        let acknowledged = result.audit.records.all().find_map(|batch| match *batch.result.outcome() {
             Outcome::Acked(at, Some(first))
                 if batch.partition == partition && (0..batch.count as i64).contains(&(offset - first)) =>
             {
@@ -103,28 +103,28 @@ impl History {
         });
         if let Some((at, producer)) = acknowledged {
             let text = format!("receives the acknowledgement of `{}`: {partition} offset {offset}", loss.id);
-            told.push(remark(at, result.world.nodes.name(producer), text));
+            lines.push(remark(at, result.world.nodes.name(producer), text));
             focus = Focus { partition: Some(partition), at, later: LISTED_AFTER_ACKNOWLEDGEMENT };
         }
-        let Some(group) = &loss.group else { return (focus, told) };
+        let Some(group) = &loss.group else { return (focus, lines) };
         let commits = self.commits.get(&(Arc::clone(group), partition)).map_or(&[][..], Vec::as_slice);
         if let Some(passing) = commits.iter().position(|commit| commit.offset > offset) {
-            told.extend(commits[passing.saturating_sub(1)..=passing].iter().map(|commit| {
+            lines.extend(commits[passing.saturating_sub(1)..=passing].iter().map(|commit| {
                 let text = format!("asks to commit {partition} offset {} for group {group}", commit.offset);
                 remark(commit.at, &format!("client:{}", commit.client_id), text)
             }));
         }
         // The partition's replicas play no part in this loss, but a fault at any time may have disturbed the group.
-        (Focus { partition: None, at: result.ended, later: 0 }, told)
+        (Focus { partition: None, at: result.ended, later: 0 }, lines)
     }
 
     /// Returns the events that led to a failure, and the steps around it, in order. A replay cannot show which of these
     /// steps the failure needs.
     pub fn led_to(self, result: &RunResult, failure: &SessionFailure) -> Vec<Told> {
-        let (focus, mut told) = match failure {
+        let (focus, mut lines) = match failure {
             SessionFailure::Application(loss, _) => self.of_application_loss(result, loss),
             SessionFailure::Cluster(failure, partition) => {
-                let mut told = led_to(result, failure, &self.causes);
+                let mut lines = led_to(result, failure, &self.causes);
                 let first = result.violations.iter().find(|violation| violation.property == failure.name());
                 let mut focus = Focus {
                     partition: *partition,
@@ -133,9 +133,9 @@ impl History {
                 };
                 if let Some((of_loss, remarks)) = first_loss(result, failure) {
                     focus = of_loss;
-                    told.extend(remarks);
+                    lines.extend(remarks);
                 }
-                (focus, told)
+                (focus, lines)
             }
         };
         let is_related = |entry: &Entry| match (entry, focus.partition) {
@@ -147,23 +147,23 @@ impl History {
         let related =
             result.world.recorder.entries().iter().enumerate().filter(|(_, entry)| is_related(entry));
         let related: Vec<Told> = related.map(|(index, entry)| of_entry(index, entry, Part::Cause)).collect();
-        told.extend_from_slice(focus.nearest(&self.steps));
-        told.extend_from_slice(focus.nearest(&related));
-        told.sort_by_key(|told| (told.at, told.entry));
-        told.dedup_by(|one, other| (one.entry, &one.text) == (other.entry, &other.text));
-        told
+        lines.extend_from_slice(focus.nearest(&self.steps));
+        lines.extend_from_slice(focus.nearest(&related));
+        lines.sort_by_key(|line| (line.at, line.entry));
+        lines.dedup_by(|one, other| (one.entry, &one.text) == (other.entry, &other.text));
+        lines
     }
 }
 
 impl Focus {
     /// Returns the lines around the failure. `all` is sorted by time.
     fn nearest<'a>(&self, all: &'a [Told]) -> &'a [Told] {
-        let end = all.len().min(all.partition_point(|told| told.at <= self.at) + self.later);
+        let end = all.len().min(all.partition_point(|line| line.at <= self.at) + self.later);
         &all[end.saturating_sub(MOST_LISTED)..end]
     }
 }
 
-/// Creates a line of the explanation that has no matching entry in the session's timeline.
+/// Creates a line of the explanation that has no matching entry in the session's story.
 fn remark(at: Time, who: &str, text: String) -> Told {
     Told { at, event: None, who: who.to_owned(), text, decided: None, part: Part::Claim, entry: usize::MAX }
 }
@@ -171,8 +171,9 @@ fn remark(at: Time, who: &str, text: String) -> Told {
 /// Finds the first acknowledged batch whose loss is the `failure` to explain. Returns where and when it was
 /// acknowledged, and two lines of the explanation: one for the acknowledgement and one for the loss.
 fn first_loss(result: &RunResult, failure: &Failure) -> Option<(Focus, [Told; 2])> {
-    let (batch, _) = result.audit.lost().find(|(_, allowed_by)| *allowed_by == Some(failure.name()))?;
-    let (Outcome::Acked(at, Some(offset)), Fate::Lost { how, .. }) = (batch.told.outcome(), &batch.fate)
+    let (batch, _) = result.audit.losses().find(|(_, allowed_by)| *allowed_by == Some(failure.name()))?;
+    let (Outcome::Acked(at, Some(offset)), RecordFate::Lost { how, .. }) =
+        (batch.result.outcome(), &batch.fate)
     else {
         return None;
     };

@@ -4,7 +4,8 @@
 use crate::base::histogram::Histogram;
 use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
-use crate::observers::trace::layout::{counted, milliseconds};
+use crate::observers::trace::duration;
+use crate::observers::trace::layout::counted;
 use crate::simulation::World;
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
@@ -182,11 +183,11 @@ fn reader_in_words(reader: &ReaderFigures) -> Vec<String> {
 fn rebalances_in_words(RebalanceFigures { count, longest, total }: RebalanceFigures) -> String {
     match count {
         0 => "no rebalance".to_owned(),
-        1 => format!("1 rebalance of {}", duration(longest)),
+        1 => format!("1 rebalance of {}", duration::latency(longest)),
         _ => format!(
             "{count} rebalances, longest {longest_time}, total {total_time}",
-            longest_time = duration(longest),
-            total_time = duration(total)
+            longest_time = duration::latency(longest),
+            total_time = duration::latency(total)
         ),
     }
 }
@@ -194,23 +195,14 @@ fn rebalances_in_words(RebalanceFigures { count, longest, total }: RebalanceFigu
 fn latency_in_words(latency: &Histogram) -> Option<String> {
     let (median, p99, max) = (latency.quantile(500)?, latency.quantile(990)?, latency.max()?);
     Some(match latency.count {
-        1 => duration(max),
+        1 => duration::latency(max),
         _ => format!(
             "median {median_latency}, p99 {p99_latency}, max {max_latency}",
-            median_latency = duration(median),
-            p99_latency = duration(p99),
-            max_latency = duration(max)
+            median_latency = duration::latency(median),
+            p99_latency = duration::latency(p99),
+            max_latency = duration::latency(max)
         ),
     })
-}
-
-/// Formats a duration in milliseconds, or in seconds from 10 s on. Below 10 ms and from 10 s on it has one decimal.
-fn duration(span: Micros) -> String {
-    match span.millis() {
-        ..10 => format!("{} ms", milliseconds(span, 1)),
-        10..10_000 => format!("{} ms", milliseconds(span, 0)),
-        millis => format!("{} s", milliseconds(Micros(millis), 1)),
-    }
 }
 
 fn latency_json(latency: &Histogram) -> Json {

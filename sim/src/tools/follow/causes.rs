@@ -37,8 +37,8 @@ impl<'a> Causes<'a> {
         Causes { waiting: removals, before: None, explained: Vec::new() }
     }
 
-    /// If the latest simulator event removed the traced record from a replica's log, finds out why. Returns whether any
-    /// later removals remain to be explained.
+    /// If the latest event removed the traced record from a replica's log, finds out why. Returns whether any later
+    /// removals remain to be explained.
     pub fn observe(&mut self, world: &World) -> bool {
         if let Some(before) = self.before.take() {
             let due =
@@ -56,9 +56,9 @@ impl<'a> Causes<'a> {
     }
 }
 
-/// If retention deleted the traced record, returns the line of the run's output that reports the deletion. The original
-/// output may lack that line, because repeated lines are omitted. So the deletion is simulated again on a copy of the
-/// cluster whose output starts empty.
+/// If retention deleted the traced record, returns the line of the story that reports the deletion. The original output
+/// may lack that line, because repeated lines are omitted. So the deletion is simulated again on a copy of the cluster
+/// whose output starts empty.
 fn by_retention(before: &World, after: &World, removal: &Removal) -> Option<String> {
     let mut copy = before.clone();
     copy.recorder = Recorder::new(true);

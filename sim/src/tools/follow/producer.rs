@@ -17,8 +17,8 @@ use kafka::note::value::Value;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// After each simulator event, the latest entries of the run's output are searched for a retry or a duplicate of the
-/// traced record. This is the number of entries to search.
+/// After each event, the latest entries of the story are searched for a retry or a duplicate of the traced record. This
+/// is the number of entries to search.
 const RECENT: usize = 32;
 
 /// Returns two lists of events for the traced record's history: the producer's `send()` calls, and the results of those
@@ -83,7 +83,7 @@ pub(super) struct Requests<'a> {
     /// partition while a request with that record awaits its response, and `None` otherwise.
     seen: BTreeMap<(ConnectionId, CallId), Option<TopicPartition>>,
     /// The retries and duplicates that are already in the traced record's history, so that none is added twice. Each
-    /// comes from a line of the run's output. An entry holds that line's event id and an index into the line's `facts`.
+    /// comes from a line of the story. An entry holds that line's event id and an index into the line's `facts`.
     reported: BTreeSet<(u64, usize)>,
     pub events: Vec<Event>,
 }
@@ -106,11 +106,11 @@ impl<'a> Requests<'a> {
         }
     }
 
-    /// After a simulator event, looks for Produce requests that contain the traced record, and for their responses.
-    /// Returns whether more such requests or responses can follow later in the run.
+    /// After an event, looks for Produce requests that contain the traced record, and for their responses. Returns
+    /// whether more such requests or responses can follow later in the run.
     pub fn observe(&mut self, world: &World) -> bool {
         if (self.from..=self.until).contains(&world.now()) {
-            self.read_timeline(world);
+            self.read_story(world);
             for (_, pending) in world.kernel.scheduler.queue.payloads() {
                 if let Pending::Packet { connection, packet, .. } = pending {
                     self.on_packet(world, *connection, packet, "");
@@ -135,8 +135,8 @@ impl<'a> Requests<'a> {
     }
 
     /// Adds producer retries of the traced record to its history, and also duplicates that a broker has detected. Both
-    /// are read from the output lines of the latest simulator event.
-    fn read_timeline(&mut self, world: &World) {
+    /// are read from the output lines of the latest event.
+    fn read_story(&mut self, world: &World) {
         for entry in world.recorder.entries().iter().rev().take(RECENT) {
             let Entry::Line(line) = entry else { continue };
             for (index, fact) in line.facts.iter().enumerate().filter(|_| line.until.0 + 1 == world.events())

@@ -86,7 +86,7 @@ pub(super) struct Replica {
     leftovers: Vec<String>,
     /// The incarnation number of the broker's process when the broker's log was last checked for the traced record. 0
     /// before the first check.
-    life: u32,
+    incarnation: u32,
     /// The CRC of a batch that covers the traced record's offset, but is known not to contain that record. It is
     /// remembered so that the batch is not read from the disk again.
     other_crc: Option<u32>,
@@ -124,8 +124,9 @@ impl Replica {
 
             match view {
                 Some(view) => {
-                    let life = world.nodes.slot(seen.node).life;
-                    let has_restarted = (1..life).contains(&std::mem::replace(&mut self.life, life));
+                    let incarnation = world.nodes.slot(seen.node).life;
+                    let has_restarted =
+                        (1..incarnation).contains(&std::mem::replace(&mut self.incarnation, incarnation));
                     self.observe_log(seen, view, has_restarted, lost_power);
                 }
                 None => self.observe_files(seen, lost_power),
@@ -324,9 +325,9 @@ impl Replica {
             let text = match view.last_cut {
                 Some(cut) => format!(
                     "drops the record by truncating its log to offset {end} \
-                     (rule {release_dependent_behaviour}: {variant_in_use})",
-                    release_dependent_behaviour = cut.rule,
-                    variant_in_use = cut.value
+                     (rule {rule}: {value})",
+                    rule = cut.rule,
+                    value = cut.value
                 ),
                 None => format!("drops the record by truncating its log to offset {end}"),
             };

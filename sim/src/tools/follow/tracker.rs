@@ -6,9 +6,10 @@ use super::replica::{Observation, Replica, locate};
 use super::{Append, Event, Target};
 use crate::engine::kernel::changes::LooksAt;
 use crate::observers::trace::layout::counted;
+use crate::observers::trace::names::marker;
 use crate::simulation::World;
 use crate::tools::inspect::offsets;
-use crate::tools::inspect::segment_file::{describe, marker, records};
+use crate::tools::inspect::segment_file::{describe, records};
 use crate::tools::inspect::snapshot::fault_time;
 use kafka::broker::view::Role;
 use kafka::command::{Delivery, SendId};
@@ -48,7 +49,7 @@ pub(super) struct Tracker {
     version: u64,
     /// The number of events that the simulator had handled when the traced record's history was last updated.
     seen_events: u64,
-    /// The number of entries in the run's output when the traced record's history was last updated.
+    /// The number of entries in the story when the traced record's history was last updated.
     seen_entries: usize,
 }
 
@@ -77,8 +78,8 @@ impl Tracker {
         if has_changed {
             self.read_new_batches(world);
         }
-        // Detect whether a fault was injected since the previous call. This method is called after every simulator
-        // event except a fault. So if the event count has grown by more than one, there was a fault.
+        // Detect whether a fault was injected since the previous call. This method is called after every event except a
+        // fault. So if the event count has grown by more than one, there was a fault.
         let has_fault = world.events() > self.seen_events + 1;
         for (index, append) in self.appends.iter().enumerate() {
             for (_, node) in world.nodes.broker_nodes() {

@@ -1,10 +1,11 @@
 //! Describes every directory and file of a broker's disk.
 
 use super::offsets;
-use super::segment_file::{SegmentName, batches, marker, partition_of, records};
+use super::segment_file::{SegmentName, batches, partition_of, records};
 use crate::engine::disk::SimDisk;
 use crate::engine::disk::listing::FileState;
 use crate::observers::trace::layout::counted;
+use crate::observers::trace::names::marker;
 use crate::simulation::World;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::checkpoint::read_offsets;

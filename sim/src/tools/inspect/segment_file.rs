@@ -2,10 +2,11 @@
 
 use crate::base::record_name::RecordName;
 use crate::engine::disk::SimDisk;
+use crate::observers::trace::names::marker;
 use kafka::disk::HEADER_LENGTH;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordBatch};
-use kafka::log::records::{ControlRecord, Record};
+use kafka::log::records::Record;
 
 /// The name of a file that belongs to a segment, such as `00000000000000000007.log.deleted`.
 pub(crate) struct SegmentName<'a> {
@@ -66,15 +67,6 @@ pub(crate) fn batches<'a>(
 /// Returns the records of a batch, up to the first one that cannot be decoded.
 pub(crate) fn records(batch: &RecordBatch) -> impl Iterator<Item = Record> + '_ {
     batch.records().map_while(Result::ok)
-}
-
-/// Returns `COMMIT` or `ABORT` if the batch is a transaction marker.
-pub(crate) fn marker(batch: &RecordBatch) -> Option<&'static str> {
-    match ControlRecord::of(batch)? {
-        ControlRecord::Commit { .. } => Some("COMMIT"),
-        ControlRecord::Abort { .. } => Some("ABORT"),
-        ControlRecord::Other(_) => None,
-    }
 }
 
 /// Describes a record by its key and value, or as a transaction marker.

@@ -64,8 +64,8 @@ impl Snapshot {
     }
 }
 
-/// Returns the time of the last injected fault that may have affected `node`. Searches the run's timeline (its event
-/// log), skipping the first `seen` entries.
+/// Returns the time of the last injected fault that may have affected `node`. Searches the story, skipping the first
+/// `seen` entries.
 ///
 /// If the node's process ended or started in the searched entries, returns the last time that it did. Otherwise returns
 /// the time at which the last scenario step in those entries began.

@@ -3,8 +3,8 @@
 //!
 //! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other changes of behaviour, and defaults.
 //! 2. `stories` looks for a built-in scenario that demonstrates each change. It runs the scenario in both releases, and
-//!    then again with only the changed behaviour taken from the other release. The report names the scenario only if
-//!    these runs show that the change causes a different result.
+//!    then again with only the changed rule taken from the other release. The report names the scenario only if these
+//!    runs show that the change causes a different result.
 //! 3. `worse` finds the built-in scenarios that end worse after the upgrade, whatever the cause.
 //! 4. `report` formats the result as text or JSON.
 
@@ -41,18 +41,18 @@ pub struct Upgrade {
     pub gone: Vec<&'static Fix>,
     /// The bugs that the upgrade introduces.
     pub new: Vec<&'static Fix>,
-    /// The behaviours that change in the upgrade for a reason other than a fixed bug or a new bug.
+    /// The rules that change in the upgrade for a reason other than a fixed bug or a new bug.
     pub decisions: Vec<Decision>,
     /// The settings whose defaults differ, or that only one of the releases has.
     pub settings: Vec<Setting>,
 }
 
-/// A behaviour that differs between the two Kafka releases of an upgrade.
+/// A rule that differs between the two Kafka releases of an upgrade.
 #[derive(Clone, Debug)]
 pub struct Decision {
-    /// The name of the behaviour that differs between the two Kafka releases.
+    /// The name of the rule.
     pub rule: &'static str,
-    /// A description of the behaviour that differs between the two Kafka releases.
+    /// A description of the rule.
     pub about: &'static str,
     /// How Kafka behaves before the upgrade.
     pub before: RuleValue,
@@ -145,24 +145,24 @@ impl Upgrade {
         Upgrade { from, to, gone, new, decisions, settings: all.filter_map(defaults).collect() }
     }
 
-    /// Explains why the Kafka behaviour named `rule` differs between the two releases of this upgrade. Returns one
-    /// sentence for each KIP or Kafka issue that changed the behaviour.
+    /// Explains why `rule` differs between the two releases of this upgrade. Returns one sentence for each KIP or Kafka
+    /// issue that changed the rule.
     pub fn because_of(&self, rule: &str) -> Vec<String> {
         let flaws = self.gone.iter().chain(&self.new).filter(|fix| fix.rules().contains(&rule));
         let describe = |kip_or_issue: &str, old_behaviour: &str, new_behaviour: &str| {
             format!("{kip_or_issue}: {old_behaviour} → {new_behaviour}")
         };
-        let told: Vec<String> = flaws.map(|fix| describe(&fix.number, fix.before, fix.after)).collect();
+        let descriptions: Vec<String> =
+            flaws.map(|fix| describe(&fix.number, fix.before, fix.after)).collect();
         match self.decisions.iter().find(|decision| decision.rule == rule) {
-            Some(Decision { before, after, .. }) if told.is_empty() => {
+            Some(Decision { before, after, .. }) if descriptions.is_empty() => {
                 vec![describe(after.source, before.about.trim(), after.about.trim())]
             }
-            _ => told,
+            _ => descriptions,
         }
     }
 
-    /// Takes the names of Kafka behaviours (`rules`), and returns those that differ between the two releases of this
-    /// upgrade.
+    /// Takes the names of rules, and returns those that differ between the two releases of this upgrade.
     fn changed(&self, rules: &[&'static str]) -> Vec<&'static str> {
         let (old, other) = (Rules::of(self.from).values(), Rules::of(self.to).values());
         let differs = |rule: &&str| {

@@ -74,8 +74,8 @@ pub(crate) fn text_with(upgrade: &Upgrade, stories: &Stories, worse: &[Worse], a
 }
 
 /// Returns the built-in scenario that demonstrates the Kafka bug fix `fix`, if any. Scenarios are looked up by Kafka
-/// issue number, which several fixes can share. A scenario is therefore returned only if it demonstrates behaviours
-/// that this particular fix changes.
+/// issue number, which several fixes can share. A scenario is therefore returned only if it demonstrates rules that
+/// this particular fix changes.
 fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
     stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
 }

@@ -4,11 +4,11 @@
 //! A scenario is a candidate for an issue if the scenario's list of further reading (`read`) names one of these:
 //!
 //! - The issue itself.
-//! - A Kafka behaviour that this issue, and no other issue, changes in the upgrade.
+//! - A rule that this issue, and no other issue, changes in the upgrade.
 //!
 //! Each candidate is run in both releases. If the results differ, two more runs check that the issue is the cause. Each
-//! of these runs uses one release, but takes the behaviours that the issue changes from the other release. If neither
-//! result changes, the candidate is rejected.
+//! of these runs uses one release, but takes the rules that the issue changes from the other release. If neither result
+//! changes, the candidate is rejected.
 
 use super::Upgrade;
 use crate::scenarios::builtin::SCENARIOS;
@@ -32,8 +32,8 @@ pub struct Seen {
     pub story: &'static str,
     /// The scenario's result before and after the upgrade, as text.
     pub came: [String; 2],
-    /// The names of the Kafka behaviours that make this scenario's result differ between the two releases. They are all
-    /// changed by one KIP or Kafka issue, the one that the scenario demonstrates.
+    /// The names of the rules that make this scenario's result differ between the two releases. They are all changed by
+    /// one KIP or Kafka issue, the one that the scenario demonstrates.
     pub rules: Vec<&'static str>,
 }
 
@@ -43,21 +43,21 @@ struct RunSummary {
     /// A count for each kind of problem in a run, such as violations, lost records and failed requests. The most severe
     /// kind comes first.
     damage: Vec<u64>,
-    /// The run's violated correctness properties and lost records, as text.
+    /// The run's violated properties and lost records, as text.
     judged: String,
     /// The client statistics of the run, as text.
     clients: String,
 }
 
-/// The maximum number of simulator events in one run. Built-in scenarios need far fewer.
+/// The maximum number of events in one run. Built-in scenarios need far fewer.
 const MOST_EVENTS: u64 = 300_000;
 
 impl RunSummary {
-    /// Runs a scenario in the Kafka release `release`, and summarizes the result. The Kafka behaviours named in `rules`
-    /// are switched to work as they do in the release `old`.
+    /// Runs a scenario in the Kafka release `release`, and summarizes the result. The rules named in `rules` are
+    /// switched to work as they do in the release `old`.
     ///
-    /// Returns `None` if the run does not finish. Also returns `None` if the scenario itself overrides a Kafka
-    /// behaviour, because the run would then not show how the release behaves.
+    /// Returns `None` if the run does not finish. Also returns `None` if the scenario itself overrides a rule, because
+    /// the run would then not show how the release behaves.
     fn of(
         ready: &ValidScenario,
         release: Release,
@@ -67,8 +67,7 @@ impl RunSummary {
         RunSummary::within(MOST_EVENTS, ready, release, rules, old)
     }
 
-    /// Runs a scenario and summarizes the result, as `RunSummary::of` does, but with a limit of `events` simulator
-    /// events.
+    /// Runs a scenario and summarizes the result, as `RunSummary::of` does, but with a limit of `events` events.
     fn within(
         events: u64,
         ready: &ValidScenario,
@@ -140,13 +139,13 @@ fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
 pub(crate) struct Effect {
     /// Whether the result for clients is worse after the upgrade.
     pub is_worse: bool,
-    /// The names of the Kafka behaviours that cause the scenario's different result after the upgrade. Each of them is
-    /// enough on its own to change the result.
+    /// The names of the rules that cause the scenario's different result after the upgrade. Each of them is enough on
+    /// its own to change the result.
     pub rules: Vec<&'static str>,
 }
 
 /// Returns how an upgrade changes the result of a scenario, or `None` if clients see the same result in both releases.
-/// The scenario must be validated for both releases. `events` is the approximate number of simulator events in one run.
+/// The scenario must be validated for both releases. `events` is the approximate number of events in one run.
 pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {
@@ -169,9 +168,8 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
-/// Uses bisection to find each Kafka behaviour in `rules` that is enough on its own to change a scenario's result. The
-/// callback `is_so` returns whether the result changes when the given behaviours are switched to those of the other
-/// release.
+/// Uses bisection to find each rule in `rules` that is enough on its own to change a scenario's result. The callback
+/// `is_so` returns whether the result changes when the given rules are switched to those of the other release.
 fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),
@@ -192,7 +190,7 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
         .map(|fix| (*fix, upgrade.changed(fix.rules())))
         .filter(|(_, rules)| !rules.is_empty())
         .collect();
-    let tells = |story: &Story, (fix, rules): &(&'static Fix, Vec<&'static str>)| {
+    let shows_change = |story: &Story, (fix, rules): &(&'static Fix, Vec<&'static str>)| {
         let is_only = |rule: &str| {
             changes.iter().all(|(other, its)| other.number == fix.number || !its.contains(&rule))
         };
@@ -200,12 +198,12 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
         let names = |read: &String| *read == fix.number || is_its_rule(&what_is_read(read));
         story.read.iter().any(names)
     };
-    let told: Vec<&Story> =
-        stories.iter().filter(|story| changes.iter().any(|change| tells(story, change))).collect();
+    let relevant: Vec<&Story> =
+        stories.iter().filter(|story| changes.iter().any(|change| shows_change(story, change))).collect();
     let mut differ = BTreeMap::new();
     jobs::in_order(
-        told.len(),
-        |index| (told[index].name, differing_story(told[index].name, upgrade)),
+        relevant.len(),
+        |index| (relevant[index].name, differing_story(relevant[index].name, upgrade)),
         |(name, came)| {
             differ.extend(came.map(|came| (name, came)));
             true
@@ -213,9 +211,11 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     );
     let shows = |change: &(&'static Fix, Vec<&'static str>)| {
         let (fix, rules) = change;
-        // Prefer a scenario that cites the Kafka issue to a scenario that only names the changed behaviour.
-        let mut candidates: Vec<&&Story> =
-            told.iter().filter(|story| differ.contains_key(story.name) && tells(story, change)).collect();
+        // Prefer a scenario that cites the Kafka issue to a scenario that only names the changed rule.
+        let mut candidates: Vec<&&Story> = relevant
+            .iter()
+            .filter(|story| differ.contains_key(story.name) && shows_change(story, change))
+            .collect();
         candidates.sort_by_key(|story| !story.read.contains(&fix.number));
         candidates.into_iter().find_map(|story| {
             let DifferingStory { ready: [old, new], came: [before, after] } = &differ[story.name];

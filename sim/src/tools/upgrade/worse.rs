@@ -1,7 +1,7 @@
 //! Finds the built-in scenarios that end worse after an upgrade: they lose more records, or violate another property.
 //!
-//! The expected results in the scenario files select the candidates. Each candidate is then run in both releases,
-//! because a file need not list either of them.
+//! The verdicts in the scenario files select the candidates. Each candidate is then run in both releases, because a
+//! file need not list either of them.
 
 use super::Features;
 use crate::scenarios::builtin;
@@ -87,7 +87,7 @@ fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) 
     })
 }
 
-/// Returns the expected results of a scenario with their releases, oldest first.
+/// Returns the verdicts of a scenario with their releases, oldest first.
 fn verdicts(scenario: &Scenario) -> Vec<(Release, &Verdict)> {
     let listed = scenario.verdicts.0.iter();
     let mut all: Vec<_> =
@@ -96,7 +96,7 @@ fn verdicts(scenario: &Scenario) -> Vec<(Release, &Verdict)> {
     all
 }
 
-/// Returns the expected results of the nearest listed releases below and above `release`.
+/// Returns the verdicts of the nearest listed releases below and above `release`.
 fn nearest_verdicts(scenario: &Scenario, release: Release) -> Vec<&Verdict> {
     let all = verdicts(scenario);
     let below = all.iter().rfind(|(listed, _)| *listed <= release);

@@ -184,7 +184,7 @@ impl ViewModel<'_> {
                 ),
                 ("duplicates", json!(batch.duplicates)),
                 ("producer_id", json!(batch.producer_id)),
-                ("marker", json!(batch.marker)),
+                ("marker", json!(batch.marker.map(str::to_lowercase))),
                 ("key", json!(batch.key.as_ref().map(ToString::to_string))),
                 ("reads", Value::from_iter(reads)),
             ];

@@ -26,10 +26,13 @@ pub(crate) fn size_warning(diagram: &str) -> Option<String> {
 }
 
 /// Renders a run as a Mermaid sequence diagram.
-pub fn mermaid(picture: &ViewModel<'_>) -> String {
-    let ViewModel { head, world, moments, story, .. } = picture;
-    let facts: BTreeSet<EventId> =
-        story.iter().filter(|told| told.node.is_some()).map(|told| told.event).collect();
+pub fn mermaid(model: &ViewModel<'_>) -> String {
+    let ViewModel { head, world, moments, story, .. } = model;
+    let facts: BTreeSet<EventId> = story
+        .iter()
+        .filter(|story_line| story_line.node.is_some())
+        .map(|story_line| story_line.event)
+        .collect();
     let mut arrows: BTreeMap<EventId, Vec<&Message>> = BTreeMap::new();
     for message in &moments.messages.all {
         match message.fate {
@@ -40,7 +43,7 @@ pub fn mermaid(picture: &ViewModel<'_>) -> String {
             _ => {}
         }
     }
-    let mut seen: BTreeSet<usize> = story.iter().filter_map(|told| told.node).collect();
+    let mut seen: BTreeSet<usize> = story.iter().filter_map(|story_line| story_line.node).collect();
     let ends = arrows.values().flatten().flat_map(|message| [message.from, message.to]);
     seen.extend(ends.map(|node| usize::from(node.0)));
     let mut text = format!("{MARK}\nsequenceDiagram\n");
@@ -56,10 +59,10 @@ pub fn mermaid(picture: &ViewModel<'_>) -> String {
     };
     let (scenario_title, kafka_release) = (plain(&head.title), &head.era);
     line(format!("Note over {all_participants}: {scenario_title} ({kafka_release})"));
-    for told in story {
+    for story_line in story {
         // Keep the sequence diagram in time order: first draw the arrows for all messages that arrived up to this
         // event, and then the event itself.
-        let later = arrows.split_off(&EventId(told.event.0 + 1));
+        let later = arrows.split_off(&EventId(story_line.event.0 + 1));
         for (event, messages) in std::mem::replace(&mut arrows, later) {
             for message in messages {
                 let arrow = if message.fate == Fate::Lost(event) { "-x" } else { "->>" };
@@ -67,9 +70,9 @@ pub fn mermaid(picture: &ViewModel<'_>) -> String {
                 line(format!("n{}{arrow}n{}: {words}", message.from.0, message.to.0));
             }
         }
-        let event_text = plain(&told.text);
-        let millis = told.at.millis();
-        match (told.node, told.kind) {
+        let event_text = plain(&story_line.text);
+        let millis = story_line.at.millis();
+        match (story_line.node, story_line.kind) {
             (Some(node_id), _) => line(format!("Note over n{node_id}: {millis} ms: {event_text}")),
             (None, Kind::Step) => {
                 let scenario_step = event_text;

@@ -1,7 +1,6 @@
 //! Renders a finished run as a self-contained HTML page, or as data for other programs.
 //!
-//! 1. A [`ViewModel`] has the data to show: the history of the cluster's state, the text that narrates the run, and
-//!    the run's result.
+//! 1. A [`ViewModel`] has the data to show: the history of the cluster's state, the story, and the run's result.
 //! 2. [`trace`] writes the view model as JSON, in the format of `docs/trace.md`. [`page`] combines that JSON with the
 //!    files of `sim/page/` into one page.
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
@@ -44,8 +43,7 @@ pub struct Head {
     pub title: String,
     /// The lines of the scenario's description.
     pub about: Vec<String>,
-    /// The conclusion that the scenario's author wrote for the reader (`lesson`). Omitted if a scenario step failed or
-    /// a setting was overridden for this run.
+    /// The scenario's `lesson`. Omitted if a scenario step failed or a setting was overridden for this run.
     pub lesson: Option<String>,
     /// The Kafka release of the run.
     pub era: String,
@@ -53,8 +51,7 @@ pub struct Head {
     pub seed: u64,
     /// The Kafka settings that were given for this run to override those in the scenario file.
     pub set: Vec<String>,
-    /// The release-dependent Kafka behaviours that the run depended on or overrode. Each pair is the name of a
-    /// behaviour and its value in the run.
+    /// The rules that the run depended on or overrode. Each pair is the name of a rule and its value in the run.
     pub rules: Vec<(String, String)>,
 }
 
@@ -79,13 +76,12 @@ pub struct End {
     pub audit: Vec<[String; 4]>,
 }
 
-/// The events that led to a failure, given as lines of the text that narrates the run.
+/// The events that led to a failure, given as lines of the story.
 #[derive(Clone, Debug)]
 pub struct Causes {
     /// The name of the failure, such as the name of a violated property.
     pub of: String,
-    /// The events that led to the failure, as indexes into the lines of the run's printed timeline
-    /// (`ViewModel::story`).
+    /// The events that led to the failure, as indexes into the lines of the story (`ViewModel::story`).
     pub places: Vec<usize>,
 }
 
@@ -97,7 +93,7 @@ pub struct ViewModel<'a> {
     pub world: &'a World,
     /// The timeline of the cluster's state during the run.
     pub moments: &'a Moments,
-    /// The lines of text that narrate the run.
+    /// The lines of the story.
     pub story: Vec<Told>,
     /// The result of the run; `None` for a replayed recording of a real cluster, which has no such result.
     pub end: Option<End>,
@@ -113,19 +109,19 @@ impl<'a> ViewModel<'a> {
     pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
         let moments = kept(&result.world);
         let (story, places) =
-            story::told(&result.world.recorder, &result.world.nodes, moments, &result.violations);
+            story::lines(&result.world.recorder, &result.world.nodes, moments, &result.violations);
         let scenario = ready.scenario();
         let own = Rules::of(result.era.release).values();
         let overridden = result.era.rules.values().into_iter().filter(|value| !own.contains(value));
         let mut rules: Vec<(String, String)> =
             overridden.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect();
         rules.extend(decided(&result.world.recorder, &rules));
-        let is_as_told = result.unmet.is_none() && ready.set.is_empty();
+        let is_as_written = result.unmet.is_none() && ready.set.is_empty();
         let head = Head {
             file: ready.parsed.source.name.clone(),
             title: scenario.title.clone(),
             about: scenario.about.clone(),
-            lesson: scenario.lesson.clone().filter(|_| is_as_told),
+            lesson: scenario.lesson.clone().filter(|_| is_as_written),
             era: result.era.to_string(),
             seed: result.seed,
             set: ready.set.clone(),
@@ -145,7 +141,7 @@ impl<'a> ViewModel<'a> {
             .collect();
         let causes = Failure::all(result).into_iter().map(|failure| Causes {
             of: failure.to_string(),
-            places: led_to(result, &failure, &chain).iter().filter_map(|told| places[told.entry]).collect(),
+            places: led_to(result, &failure, &chain).iter().filter_map(|cause| places[cause.entry]).collect(),
         });
         let causes = causes.filter(|causes| !causes.places.is_empty()).collect();
         ViewModel { head, world: &result.world, moments, story, end: Some(end), causes }
@@ -158,7 +154,7 @@ impl<'a> ViewModel<'a> {
     pub fn of_recording(recording: &Recording, played: &'a Played) -> ViewModel<'a> {
         let moments = kept(&played.world);
         let violations: &[Violation] = &[];
-        let (story, _) = story::told(&played.world.recorder, &played.world.nodes, moments, violations);
+        let (story, _) = story::lines(&played.world.recorder, &played.world.nodes, moments, violations);
         let head = Head {
             file: recording.source.name.clone(),
             title: format!("{recording_name}, replayed in Trial", recording_name = recording.source.name),
@@ -177,8 +173,8 @@ fn kept(world: &World) -> &Moments {
     world.moments.as_deref().expect("the run recorded its timeline")
 }
 
-/// Returns the name and value of each release-dependent Kafka behaviour that the run depended on. Skips the behaviours
-/// that are already listed in `named`.
+/// Returns the name and value of each rule that the run depended on. Skips the rules that are already listed in
+/// `named`.
 fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()

@@ -7,14 +7,14 @@
 use super::{Kind, ViewModel};
 use crate::base::facts::EventId;
 use crate::base::nodes::Status;
-use crate::observers::timeline::{Fate, Part, Series, is_own};
+use crate::observers::timeline::{Fate, ReplicaRole, Series, is_own};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Value, json};
 
 /// The Perfetto track for a node's status and main events. Tracks start at 1, because older versions of Perfetto merge
 /// track 0 with another track.
-const LIFE: usize = 1;
+const EVENTS: usize = 1;
 /// The Perfetto track for a node's messages.
 const MESSAGES: usize = 2;
 /// In a Perfetto trace, each partition replica on a broker has its own track. This is the number of the first such
@@ -22,8 +22,8 @@ const MESSAGES: usize = 2;
 const REPLICAS: usize = 3;
 
 /// Converts a run to a Perfetto trace.
-pub fn perfetto(picture: &ViewModel<'_>) -> Value {
-    let ViewModel { head, world, moments, story, .. } = picture;
+pub fn perfetto(model: &ViewModel<'_>) -> Value {
+    let ViewModel { head, world, moments, story, .. } = model;
     let at = |event: EventId| moments.time(event).0;
     let end = world.now();
     let mut events = Vec::new();
@@ -32,7 +32,7 @@ pub fn perfetto(picture: &ViewModel<'_>) -> Value {
     };
     let partitions: Vec<_> = moments.agreed.keys().filter(|of| is_own(**of)).collect();
     for node in 0..world.nodes.slots.len() {
-        track(node, LIFE, "events");
+        track(node, EVENTS, "events");
         track(node, MESSAGES, "messages");
         for (place, of) in partitions.iter().enumerate() {
             if moments.replicas.contains_key(&(**of, NodeId(node as u16))) {
@@ -50,28 +50,28 @@ pub fn perfetto(picture: &ViewModel<'_>) -> Value {
                 Status::Down => "down",
                 Status::Paused => "paused",
             };
-            events.push(slice(node, LIFE, name, from, until));
+            events.push(slice(node, EVENTS, name, from, until));
         }
     }
     for ((of, node), replica) in moments.replicas.iter().filter(|((of, _), _)| is_own(*of)) {
         let place = partitions.iter().position(|own| *own == of).unwrap_or_default();
-        for (from, until, (part, leader_epoch)) in spans(&replica.part, &at, end) {
-            let name = match part {
-                Part::Leader => format!("leader, epoch {leader_epoch}"),
-                Part::Follower => format!("follower, epoch {leader_epoch}"),
-                Part::Neither | Part::Down | Part::Unknown => continue,
+        for (from, until, (role, leader_epoch)) in spans(&replica.part, &at, end) {
+            let name = match role {
+                ReplicaRole::Leader => format!("leader, epoch {leader_epoch}"),
+                ReplicaRole::Follower => format!("follower, epoch {leader_epoch}"),
+                ReplicaRole::Neither | ReplicaRole::Down | ReplicaRole::Unknown => continue,
             };
             events.push(slice(usize::from(node.0), REPLICAS + place, &name, from, until));
         }
     }
-    for told in story {
-        let (pid, scope) = match (told.node, told.kind) {
+    for line in story {
+        let (pid, scope) = match (line.node, line.kind) {
             (Some(node), _) => (node + 1, "t"),
             (None, Kind::Step | Kind::Violated) => (1, "g"),
             (None, _) => continue,
         };
         events.push(json!({
-            "ph": "i", "name": told.text, "cat": told.kind.name(), "pid": pid, "tid": LIFE, "ts": told.at.0, "s": scope,
+            "ph": "i", "name": line.text, "cat": line.kind.name(), "pid": pid, "tid": EVENTS, "ts": line.at.0, "s": scope,
         }));
     }
     for (id, message) in moments.messages.all.iter().enumerate().filter(|(_, message)| !message.is_idle) {

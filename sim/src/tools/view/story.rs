@@ -1,5 +1,5 @@
-//! The lines of text that narrate a run on the HTML page. Each line refers to a simulator event. When the line is
-//! selected, the page shows the cluster's state after that event.
+//! The lines of the story on the HTML page. Each line refers to an event. When the line is selected, the page shows the
+//! cluster's state after that event.
 
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
@@ -11,7 +11,7 @@ use crate::observers::trace::recorder::Recorder;
 use kafka::time::Time;
 use serde_json::Value;
 
-/// The kind of a line in the text that narrates a run, such as a step heading or a reported event.
+/// The kind of a line in the story, such as a step heading or a reported event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// The start of a scenario step.
@@ -26,7 +26,7 @@ pub enum Kind {
     Fact,
     /// A process ended, or its machine lost power or data.
     Fault,
-    /// This line of the event log reports the violation of a correctness property.
+    /// This line of the story reports the violation of a property.
     Violated,
 }
 
@@ -45,47 +45,46 @@ impl Kind {
     }
 }
 
-/// One line of the text that narrates a run on the HTML page.
+/// One line of the story on the HTML page.
 #[derive(Clone, Debug)]
 pub struct Told {
-    /// The simulator event that belongs to this line: the HTML page shows the cluster as it was after this event.
+    /// The event that belongs to this line: the HTML page shows the cluster as it was after this event.
     pub event: EventId,
-    /// The simulated time of this line in the run's event log on the HTML page.
+    /// The simulated time of this line in the story on the HTML page.
     pub at: Time,
-    /// The kind of this line in the run's event log, such as a step heading, a node's event or a violation.
+    /// The kind of this line in the story, such as a step heading, a node's event or a violation.
     pub kind: Kind,
-    /// The name of the node that this line of the event log is about. A broker's controller appears under its own name,
-    /// not under the broker's name.
+    /// The name of the node that this line of the story is about. A broker's controller appears under its own name, not
+    /// under the broker's name.
     pub who: String,
-    /// For a line of the event log on the HTML page, the index of the node that reported the event, if any.
+    /// For a line of the story on the HTML page, the index of the node that reported the event, if any.
     pub node: Option<usize>,
-    /// The text that the HTML page shows for this line of the run's event log.
+    /// The text that the HTML page shows for this line of the story.
     pub text: String,
-    /// If the event on this line depends on a Kafka behaviour that differs between releases: the name of that
-    /// behaviour, and its value in this run.
+    /// If the event on this line depends on a rule: the name of that rule, and its value in this run.
     pub rule: Option<(&'static str, &'static str)>,
-    /// The event that this line of the HTML page's event log describes, as structured JSON data instead of text.
+    /// The event that this line of the story describes, as structured JSON data instead of text.
     pub facts: Value,
 }
 
-/// Builds the event log that the HTML page shows for a run, as a list of lines. Also returns a table that maps each
-/// entry in `recorder` to the index of its line, if it has one.
-pub(super) fn told(
+/// Builds the lines of the story for the HTML page. Also returns a table that maps each entry in `recorder` to the
+/// index of its line, if it has one.
+pub(super) fn lines(
     recorder: &Recorder,
     nodes: &Nodes,
-    moments: &Moments,
+    timeline: &Moments,
     violations: &[Violation],
 ) -> (Vec<Told>, Vec<Option<usize>>) {
     let entries = recorder.entries();
     let mut story: Vec<Told> = Vec::new();
     let mut places = Vec::new();
-    // Selecting a line on the HTML page shows the cluster as it was after that line's simulator event. Some lines, such
-    // as remarks by the scenario's author, have no event of their own. They use the event of the preceding line.
-    let mut now = moments.first;
+    // Selecting a line on the HTML page shows the cluster as it was after that line's event. Some lines, such as
+    // remarks by the scenario's author, have no event of their own. They use the event of the preceding line.
+    let mut now = timeline.first;
     for (index, entry) in entries.iter().enumerate() {
         let plain = |event: EventId, kind: Kind, text: String| Told {
             event,
-            at: moments.time(event),
+            at: timeline.time(event),
             kind,
             who: String::new(),
             node: None,
@@ -93,9 +92,9 @@ pub(super) fn told(
             rule: None,
             facts: Value::Null,
         };
-        let told = match entry {
+        let story_line = match entry {
             Entry::Step { at, heading } => {
-                now = before(&entries[index..], moments).max(now);
+                now = before(&entries[index..], timeline).max(now);
                 Some(Told { at: *at, ..plain(now, Kind::Step, heading.clone()) })
             }
             Entry::Words { voice, text } => {
@@ -104,7 +103,7 @@ pub(super) fn told(
                     Voice::Asks => Kind::Asks,
                     Voice::Answers => Kind::Answers,
                 };
-                now = before(&entries[index..], moments).max(now);
+                now = before(&entries[index..], timeline).max(now);
                 Some(plain(now, kind, text.clone()))
             }
             Entry::Line(line) => recorder.sentence(line).map(|text| {
@@ -125,31 +124,31 @@ pub(super) fn told(
                 let is_it =
                     |one: &&Violation| one.at == *at && one.property == property && one.report == *report;
                 let event = violations.iter().find(is_it).map_or(now, |found| found.event);
-                now = event.min(moments.last_until(Time::NEVER)).max(now);
+                now = event.min(timeline.last_until(Time::NEVER)).max(now);
                 let text = format!("{property}\n{}", report.join("\n"));
                 Some(Told { at: *at, ..plain(now, Kind::Violated, text) })
             }
             // Skip the tables of replica logs that the text output has, because the HTML page draws the logs itself.
             Entry::Table { .. } => None,
         };
-        places.push(told.as_ref().map(|_| story.len()));
-        story.extend(told);
+        places.push(story_line.as_ref().map(|_| story.len()));
+        story.extend(story_line);
     }
     (story, places)
 }
 
-/// Chooses the simulator event that the HTML page displays when the user selects a step heading or an author's remark.
-/// These lines have no event of their own.
+/// Chooses the event that the HTML page displays when the user selects a step heading or an author's remark. These
+/// lines have no event of their own.
 ///
 /// The result is the last event before the next scenario step or reported event in `entries`. A heading therefore shows
 /// the cluster's state before its step takes effect. A remark shows the state after everything that precedes it.
-fn before(entries: &[Entry], moments: &Moments) -> EventId {
-    let last = moments.last_until(Time::NEVER);
+fn before(entries: &[Entry], timeline: &Moments) -> EventId {
+    let last = timeline.last_until(Time::NEVER);
     let mut until = last;
     for entry in entries {
         match entry {
-            Entry::Step { at, .. } => until = until.min(moments.last_until(*at)),
-            Entry::Violated { at, .. } => return until.min(moments.last_until(*at)),
+            Entry::Step { at, .. } => until = until.min(timeline.last_until(*at)),
+            Entry::Violated { at, .. } => return until.min(timeline.last_until(*at)),
             Entry::Line(line) => return until.min(EventId(line.event.0.saturating_sub(1))),
             Entry::Words { .. } | Entry::Table { .. } => {}
         }

@@ -7,7 +7,7 @@ use super::{Causes, Head, Told, ViewModel};
 use crate::base::facts::EventId;
 use crate::base::nodes::{NodeSlot, Process, Status};
 use crate::observers::metrics::Value as Metric;
-use crate::observers::timeline::{Agreed, Cell, Fate, Message, Part, Replica, Series, is_own};
+use crate::observers::timeline::{Agreed, Cell, Fate, Message, Replica, ReplicaRole, Series, is_own};
 use crate::observers::trace::json::time;
 use crate::simulation::World;
 use kafka::ids::NodeId;
@@ -23,10 +23,10 @@ const HELD: u8 = 2;
 const LOST: u8 = 4;
 
 /// Converts a run to a JSON trace.
-pub fn trace(picture: &ViewModel<'_>) -> Value {
-    let ViewModel { head, world, moments, story, end, causes } = picture;
+pub fn trace(model: &ViewModel<'_>) -> Value {
+    let ViewModel { head, world, moments, story, end, causes } = model;
     let first = moments.first.0;
-    let event = |event: EventId| picture.number(event);
+    let event = |event: EventId| model.number(event);
     let mut before = moments.events[0].0;
     let mut times = Vec::with_capacity(moments.events.len());
     let mut back = Vec::with_capacity(moments.events.len());
@@ -47,10 +47,10 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
             Fate::Lost(event) => (took(event), LOST),
             Fate::UnderWay | Fate::Held => (None, 0),
         };
-        let marks = lost + if message.is_idle { IDLE } else { 0 } + if message.was_held { HELD } else { 0 };
-        match marks {
+        let flags = lost + if message.is_idle { IDLE } else { 0 } + if message.was_held { HELD } else { 0 };
+        match flags {
             0 => json!([since, from.0, to.0, words, took]),
-            marks => json!([since, from.0, to.0, words, took, marks]),
+            flags => json!([since, from.0, to.0, words, took, flags]),
         }
     };
     let mut metrics = Map::new();
@@ -72,24 +72,24 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
     let trace = json!({
         "format": "trial-trace",
         "version": VERSION,
-        "head": self::head(head, picture),
+        "head": self::head(head, model),
         "first_event": first,
         "begins_us": moments.events[0].0.0,
         "times": times,
         "causes": back,
-        "nodes": world.nodes.slots.iter().zip(&moments.lives).map(|(slot, lives)| node(slot, lives, event)).collect::<Vec<_>>(),
+        "nodes": world.nodes.slots.iter().zip(&moments.lives).map(|(slot, statuses)| node(slot, statuses, event)).collect::<Vec<_>>(),
         "controller": changes(&moments.controller, event, |active| match active {
             Some((node, epoch)) => json!([node.0, epoch.0]),
             None => Value::Null,
         }),
-        "partitions": partitions(picture, event),
+        "partitions": partitions(model, event),
         "owners": owners.collect::<Vec<_>>(),
         "metrics": metrics,
         "charts": crate::simulation::metrics_report::charts_json(world),
-        "faults": faults(picture, event),
+        "faults": faults(model, event),
         "words": moments.messages.words,
         "messages": moments.messages.all.iter().map(message).collect::<Vec<_>>(),
-        "story": story.iter().map(|told| line(told, event)).collect::<Vec<_>>(),
+        "story": story.iter().map(|story_line| line(story_line, event)).collect::<Vec<_>>(),
         "why": causes.iter().map(|Causes { of, places }| json!({ "of": of, "story": places })).collect::<Vec<_>>(),
         "end": end.as_ref().map(|end| json!({
             "verdict": end.verdict,
@@ -99,10 +99,10 @@ pub fn trace(picture: &ViewModel<'_>) -> Value {
             "audit": end.audit,
         })),
     });
-    merged(trace, picture.details())
+    merged(trace, model.details())
 }
 
-fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
+fn head(head: &Head, model: &ViewModel<'_>) -> Value {
     json!({
         "trial": env!("CARGO_PKG_VERSION"),
         "file": head.file,
@@ -113,17 +113,17 @@ fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
         "seed": head.seed,
         "set": head.set,
         "rules": head.rules.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect::<Vec<_>>(),
-        "hash": format!("{:016x}", picture.world.hash()),
-        "events": picture.world.events(),
+        "hash": format!("{:016x}", model.world.hash()),
+        "events": model.world.events(),
     })
 }
 
 /// Lists the faults that were injected during the run, for the JSON trace. In a replay of a real cluster's recording,
 /// client exits are not listed as faults. Such a replay uses a new client for every operation, so clients exit
 /// routinely.
-fn faults(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
-    let own = picture.moments.done.iter().filter(|done| done.event > picture.moments.first);
-    let own = own.filter(|done| picture.end.is_some() || !is_client(picture.world, done.node));
+fn faults(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
+    let own = model.moments.done.iter().filter(|done| done.event > model.moments.first);
+    let own = own.filter(|done| model.end.is_some() || !is_client(model.world, done.node));
     own.map(|done| {
         let to = (done.node != NodeId::ZOOKEEPER).then_some(done.node.0);
         json!({ "event": event(done.event), "what": done.what, "node": to, "mends": done.mends })
@@ -150,7 +150,7 @@ fn number(value: Metric) -> Value {
     serde_json::from_str(&value.to_string()).unwrap_or(Value::Null)
 }
 
-fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64) -> Value {
+fn node(slot: &NodeSlot, statuses: &Series<Status>, event: impl Fn(EventId) -> u64) -> Value {
     let (kind, id) = match &*slot.process {
         Process::ZooKeeper(_) => ("zookeeper", None),
         Process::Broker(broker) => ("broker", Some(broker.id().0)),
@@ -175,12 +175,12 @@ fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64)
         "id": id,
         "rack": rack,
         "release": slot.era.to_string(),
-        "life": changes(lives, event, is),
+        "life": changes(statuses, event, is),
     })
 }
 
 /// Lists the scenario's partitions, without those of Kafka's internal topics.
-fn partitions(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
+fn partitions(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
     let places = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<_>>();
     let agreed = |agreed: &Option<Agreed>| match agreed {
         Some(Agreed { leader, epoch, isr, assigned }) => json!({
@@ -191,19 +191,19 @@ fn partitions(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) ->
         }),
         None => Value::Null,
     };
-    let own = picture.moments.agreed.iter().filter(|(of, _)| is_own(**of));
+    let own = model.moments.agreed.iter().filter(|(of, _)| is_own(**of));
     let one = own.map(|(of, series)| {
-        let replicas = picture.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
+        let replicas = model.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
         // The records of a batch that the cleaner has rewritten get their names only after the event that adds it.
-        let name = |cell: &Cell| picture.world.recorder.names().called(*of, &cell.batch);
+        let name = |cell: &Cell| model.world.recorder.names().called(*of, &cell.batch);
         let replicas = replicas.map(|((_, node), own)| {
-            merged(replica(*node, own, event, name), picture.storage(*of, *node, &own.log))
+            merged(replica(*node, own, event, name), model.storage(*of, *node, &own.log))
         });
         json!({
             "name": of.to_string(),
             "agreed": changes(series, event, agreed),
             "replicas": replicas.collect::<Vec<_>>(),
-            "batches": picture.batches(*of),
+            "batches": model.batches(*of),
         })
     });
     one.collect()
@@ -215,12 +215,12 @@ fn replica(
     event: impl Fn(EventId) -> u64 + Copy,
     name: impl Fn(&Cell) -> String,
 ) -> Value {
-    let part = |part: Part| match part {
-        Part::Leader => "leader",
-        Part::Follower => "follower",
-        Part::Neither => "neither",
-        Part::Down => "down",
-        Part::Unknown => "unknown",
+    let role = |role: ReplicaRole| match role {
+        ReplicaRole::Leader => "leader",
+        ReplicaRole::Follower => "follower",
+        ReplicaRole::Neither => "neither",
+        ReplicaRole::Down => "down",
+        ReplicaRole::Unknown => "unknown",
     };
     let cell = |cell: &Cell| {
         let Cell { from, until, batch, .. } = cell;
@@ -229,7 +229,7 @@ fn replica(
     };
     json!({
         "node": node.0,
-        "part": changes(&replica.part, event, |(is, epoch)| json!([part(*is), epoch.0])),
+        "part": changes(&replica.part, event, |(is, epoch)| json!([role(*is), epoch.0])),
         "high_watermark": changes(&replica.high_watermark, event, |offset| offset.0.into()),
         "last_stable_offset": changes(&replica.last_stable_offset, event, |offset| json!(offset.map(|at| at.0))),
         "open_transactions": changes(&replica.open_transactions, event, |open| {
@@ -240,23 +240,23 @@ fn replica(
     })
 }
 
-fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
+fn line(story_line: &Told, event: impl Fn(EventId) -> u64) -> Value {
     let mut line = json!({
-        "event": event(told.event),
-        "time": time(told.at),
-        "kind": told.kind.name(),
-        "text": told.text,
+        "event": event(story_line.event),
+        "time": time(story_line.at),
+        "kind": story_line.kind.name(),
+        "text": story_line.text,
     });
-    if let Some(node) = told.node {
+    if let Some(node) = story_line.node {
         line["node"] = node.into();
-        line["who"] = told.who.as_str().into();
+        line["who"] = story_line.who.as_str().into();
     }
-    if let Some((name, value)) = told.rule {
+    if let Some((name, value)) = story_line.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
     // Add the event's structured data to its line in the JSON trace, under the key `fact`. Leave out the fields that
     // the line already has, such as `time` and `node`.
-    if let Value::Object(facts) = &told.facts {
+    if let Value::Object(facts) = &story_line.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts
             .iter()

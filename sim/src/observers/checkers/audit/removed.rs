@@ -1,10 +1,10 @@
 //! Finds the produced records that retention or compaction has removed by the end of the run. They do not count as
 //! lost.
 
-use super::Fate;
+use super::RecordFate;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Ledger, Outcome, Send};
-use crate::observers::checkers::memory::history::{CommittedLog, Seen, find};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::log_life::{LogLife, Removal, RemovalCause};
 use crate::observers::checkers::memory::transactions::End;
 use kafka::ids::{NodeId, Offset};
@@ -86,7 +86,7 @@ impl fmt::Display for Removed {
 /// One partition at the end of the run.
 pub(super) struct Ending<'a> {
     pub committed_log: &'a CommittedLog,
-    pub life: &'a LogLife,
+    pub cleanup: &'a LogLife,
     pub ledger: &'a Ledger,
     pub nodes: &'a Nodes,
 }
@@ -100,11 +100,11 @@ impl Ending<'_> {
         &self,
         send: &Send,
         last: BatchInfo,
-        fate: &mut Fate,
+        fate: &mut RecordFate,
         copies: &mut Vec<NodeId>,
     ) -> Option<Removed> {
         let is_acked = matches!(send.outcome, Outcome::Acked(..));
-        if !is_acked || matches!(fate, Fate::TopicDeleted | Fate::Duplicate(_)) {
+        if !is_acked || matches!(fate, RecordFate::TopicDeleted | RecordFate::Duplicate(_)) {
             return None;
         }
         let count = send.count as u64;
@@ -120,11 +120,15 @@ impl Ending<'_> {
         let removed = Removed::of(removal, records, self.nodes);
         if records == count {
             let end = self.ledger.transactions.of(send.id).map(|transaction| transaction.end);
+            let start = self.leader().map_or(self.committed_log.deleted, |leader| leader.start);
             *fate = match (removal.cause, end) {
-                (RemovalCause::AbortedBy(marker), Some(End::Committed)) => Fate::Torn(marker),
-                (RemovalCause::AbortedBy(_), _) | (_, Some(End::Aborted)) => Fate::Aborted,
-                (RemovalCause::LatestValue, _) => Fate::Lost { declared: None, how: removed.to_string() },
-                _ => Fate::Deleted(self.leader().map_or(self.committed_log.deleted, |leader| leader.start)),
+                (RemovalCause::AbortedBy(marker), Some(End::Committed)) => RecordFate::Torn(marker),
+                (RemovalCause::AbortedBy(_), _) | (_, Some(End::Aborted)) => RecordFate::Aborted,
+                (RemovalCause::LatestValue, _) => {
+                    RecordFate::Lost { declared: None, how: removed.to_string() }
+                }
+                (cause, _) if cause.is_retention() => RecordFate::Expired(start),
+                _ => RecordFate::Compacted(start),
             };
         }
         Some(removed)
@@ -143,25 +147,26 @@ impl Ending<'_> {
 
     /// Returns when and where retention first deleted a batch. Returns `None` if the batch can still be read, or if
     /// retention did not delete it.
-    fn expiry(&self, batch: &BatchInfo, fate: &Fate, copies: &[NodeId]) -> Option<Removal> {
+    fn expiry(&self, batch: &BatchInfo, fate: &RecordFate, copies: &[NodeId]) -> Option<Removal> {
         if self.deciding().any(|seen| copies.contains(&seen.node) && seen.start <= batch.last_offset) {
             return None;
         }
         // A lost batch may have a duplicate that a producer retry wrote. If retention deleted the duplicate, count the
         // batch as deleted by retention, not as lost.
         let of_duplicate = || {
-            let is_lost = matches!(fate, Fate::Lost { .. });
-            let duplicate = is_lost.then(|| self.life.expired.iter().find(|old| old.crc == batch.crc))??;
-            self.life.deletion_of(duplicate)
+            let is_lost = matches!(fate, RecordFate::Lost { .. });
+            let duplicate =
+                is_lost.then(|| self.cleanup.expired.iter().find(|old| old.crc == batch.crc))??;
+            self.cleanup.deletion_of(duplicate)
         };
-        self.life.expiry_of(batch).or_else(of_duplicate)
+        self.cleanup.expiry_of(batch).or_else(of_duplicate)
     }
 
     /// Returns whether the loss of a record makes no difference to consumers, because compaction had already removed
     /// the record as obsolete. The loss of an expired tombstone does make a difference if the log still has an earlier
     /// value for its key.
     fn was_obsolete(&self, batch: &BatchInfo, offset: Offset, removal: &Removal) -> bool {
-        let Some(removed) = self.life.contents.get(batch).filter(|_| removal.was_committed) else {
+        let Some(removed) = self.cleanup.contents.get(batch).filter(|_| removal.was_committed) else {
             return false;
         };
         let Some(tombstone) =
@@ -172,10 +177,10 @@ impl Ending<'_> {
         let has_earlier_value = |seen: &Seen| {
             let mut earlier = seen.batches.iter().take_while(|other| other.base_offset < offset);
             earlier.any(|other| {
-                self.life.contents.get(other).is_none_or(|content| {
+                self.cleanup.contents.get(other).is_none_or(|content| {
                     let mut values = content.records.iter().filter(|entry| !entry.is_tombstone);
                     values.any(|entry| {
-                        entry.key == tombstone.key && self.life.stores(seen, other, entry.offset)
+                        entry.key == tombstone.key && self.cleanup.stores(seen, other, entry.offset)
                     })
                 })
             })
@@ -194,7 +199,7 @@ impl Ending<'_> {
         has_expired: bool,
         copies: &mut Vec<NodeId>,
     ) -> Option<(Removal, u64)> {
-        if self.life.compacted.is_empty() {
+        if self.cleanup.compacted.is_empty() {
             return None;
         }
         let first = send.batch.unwrap_or(last);
@@ -205,9 +210,9 @@ impl Ending<'_> {
         };
         let batch_of =
             |offset: Offset| send.rest().iter().find(|batch| batch.base_offset == offset).unwrap_or(&first);
-        let stores = |seen: &Seen, offset: Offset| self.life.stores(seen, batch_of(offset), offset);
+        let stores = |seen: &Seen, offset: Offset| self.cleanup.stores(seen, batch_of(offset), offset);
         let removal_of =
-            |offset: Offset| Some((offset, *self.life.compacted.get(&(offset, batch_of(offset).crc))?));
+            |offset: Offset| Some((offset, *self.cleanup.compacted.get(&(offset, batch_of(offset).crc))?));
         let mut removals: Vec<(Offset, Removal)> =
             offsets.clone().map(Offset).filter_map(removal_of).collect();
         if removals.is_empty() {
@@ -234,7 +239,7 @@ impl Ending<'_> {
             removals.iter_mut().filter(|(_, removal)| removal.cause == RemovalCause::LatestValue)
         {
             let committed = self.committed_log.committed.iter().map(|old| old.batch);
-            let successor = self.life.successor((*offset, batch_of(*offset)), committed);
+            let successor = self.cleanup.successor((*offset, batch_of(*offset)), committed);
             removal.cause = successor.map_or(removal.cause, RemovalCause::ReplacedBy);
         }
         let wrong = removals.iter().find(|(_, removal)| removal.cause == RemovalCause::LatestValue);

@@ -2,7 +2,7 @@
 
 use crate::base::record_name;
 use crate::observers::checkers::ledger::{Outcome, Send};
-use crate::observers::checkers::memory::history::CommittedLog;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::log_life::LogLife;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// is not short text, if the tombstone's offset is unknown, or if retention has deleted the tombstone.
 pub(super) fn name(
     committed_log: &CommittedLog,
-    life: Option<&LogLife>,
+    cleanup: Option<&LogLife>,
     send: &Send,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
 ) -> Option<Arc<str>> {
@@ -22,7 +22,7 @@ pub(super) fn name(
         Outcome::Acked(_, Some(offset)) => offset,
         _ => Some(batch.base_offset).filter(|offset| *offset == batch.last_offset)?,
     };
-    let key = match life.and_then(|life| life.contents.get(&batch)) {
+    let key = match cleanup.and_then(|cleanup| cleanup.contents.get(&batch)) {
         Some(content) => content.records.iter().find(|entry| entry.offset == offset)?.key.clone(),
         None => {
             let mut stored =

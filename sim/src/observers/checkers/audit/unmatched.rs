@@ -4,10 +4,10 @@
 //! and the appended records cannot be matched with their `send()` call. This module counts those unmatched records, and
 //! assumes that they came from the oldest `send()` calls whose batches were not found.
 
-use super::Fate;
+use super::RecordFate;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Ledger, Send};
-use crate::observers::checkers::memory::history::{CommittedLog, Seen, find};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::log_life::{LogLife, Removal};
 use kafka::ids::Offset;
 use std::collections::VecDeque;
@@ -33,7 +33,7 @@ impl Unmatched {
     /// `acks=0` are matched by CRC, so there are unmatched records only if a leader rewrites batches.
     pub fn of(
         committed_log: &CommittedLog,
-        life: Option<&LogLife>,
+        cleanup: Option<&LogLife>,
         ledger: &Ledger,
         nodes: &Nodes,
     ) -> Unmatched {
@@ -46,24 +46,24 @@ impl Unmatched {
         }
         let of_log = |seen: &Seen| -> u64 {
             let unmatched = seen.batches.iter().filter(|batch| ledger.send_of(partition, batch).is_none());
-            let readable = unmatched.filter(|batch| life.is_none() || batch.last_offset >= seen.start);
+            let readable = unmatched.filter(|batch| cleanup.is_none() || batch.last_offset >= seen.start);
             readable.map(|batch| (batch.last_offset - batch.base_offset + 1) as u64).sum()
         };
         let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
         let start = leader.map_or(committed_log.deleted, |leader| leader.start);
-        let expired = life.into_iter().flat_map(|life| {
-            let below_start = life.expired.iter().take_while(|old| old.base_offset < start);
+        let expired = cleanup.into_iter().flat_map(|cleanup| {
+            let below_start = cleanup.expired.iter().take_while(|old| old.base_offset < start);
             let unmatched =
                 below_start.filter(|old| ledger.sent_as(partition, (old.base_offset, old.crc)).is_none());
-            unmatched.filter_map(|old| Some((u64::from(old.records), life.deletion_of(old)?)))
+            unmatched.filter_map(|old| Some((u64::from(old.records), cleanup.deletion_of(old)?)))
         });
         let removed_from = |seen: &Seen| {
-            let Some(life) = life else { return 0 };
-            let unmatched = life.cleaned.keys().filter(|batch| ledger.send_of(partition, batch).is_none());
+            let Some(cleanup) = cleanup else { return 0 };
+            let unmatched = cleanup.cleaned.keys().filter(|batch| ledger.send_of(partition, batch).is_none());
             let own = unmatched.filter(|batch| {
                 batch.last_offset >= seen.start && find(&seen.batches, batch.base_offset) == Some(batch)
             });
-            let is_removed = |batch, offset| !life.stores(seen, batch, Offset(offset));
+            let is_removed = |batch, offset| !cleanup.stores(seen, batch, Offset(offset));
             let removed = own.map(|batch| {
                 (batch.base_offset.0..=batch.last_offset.0)
                     .filter(|offset| is_removed(batch, *offset))
@@ -71,7 +71,7 @@ impl Unmatched {
             });
             removed.sum::<usize>() as u64
         };
-        let is_cleaned = life.is_some_and(|life| !life.cleaned.is_empty());
+        let is_cleaned = cleanup.is_some_and(|cleanup| !cleanup.cleaned.is_empty());
         let in_log =
             leader.map_or_else(|| committed_log.replicas.iter().map(of_log).max().unwrap_or(0), of_log);
         let stored = leader.map_or(0, |leader| in_log - removed_from(leader));
@@ -102,14 +102,18 @@ impl Unmatched {
     ///
     /// `was_searched` means that a search of the logs did not find their value. They then always count as lost, unless
     /// compaction may have removed them.
-    pub fn fate_of(&mut self, send: &Send, was_searched: bool) -> Fate {
+    pub fn fate_of(&mut self, send: &Send, was_searched: bool) -> RecordFate {
         if (self.is_cleaned || !was_searched)
             && let Some(left) = self.in_log.checked_sub(send.count as u64)
         {
             self.in_log = left;
             // Assume that compaction has removed the oldest of the unmatched records.
-            return if left < self.stored && !was_searched { Fate::Kept } else { Fate::NotPromised };
+            return if left < self.stored && !was_searched {
+                RecordFate::Kept
+            } else {
+                RecordFate::NotPromised
+            };
         }
-        Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended the record".to_owned() }
+        RecordFate::Lost { declared: Some("acks=0"), how: "no leader ever appended the record".to_owned() }
     }
 }

@@ -9,9 +9,8 @@ use super::{Measurements, Progress, RebalanceFigures};
 use crate::base::histogram::Histogram;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::Checks;
-use crate::observers::checkers::audit::{Audit, Fate};
+use crate::observers::checkers::audit::{AcknowledgedSend, Audit, RecordFate};
 use crate::observers::checkers::consumed::Reader;
-use crate::observers::checkers::ledger::Outcome;
 use crate::observers::checkers::spans::Spans;
 use kafka::config::OffsetReset;
 use kafka::consumer::Consumer;
@@ -221,34 +220,21 @@ impl Checks {
         if behind.is_empty() {
             return;
         }
-        for ((record, removed), send) in audit.records.with_removals().zip(self.ledger.sends()) {
-            let (Outcome::Acked(at, offset), Some(indexes)) = (&send.outcome, behind.get(&send.partition))
-            else {
-                continue;
-            };
-            let Some(first) = offset.or(record.batch.map(|batch| batch.base_offset)) else { continue };
-            let log_start = match record.fate {
-                Fate::Kept | Fate::Waiting | Fate::Open => Offset::ZERO,
-                Fate::KeptFrom(start) => start,
-                Fate::Deleted(_) if removed.is_none_or(|removed| removed.cause.is_retention()) => {
-                    Offset(i64::MAX)
-                }
+        for AcknowledgedSend { send, at, offsets, fate, removed } in audit.records.acknowledged() {
+            let Some(indexes) = behind.get(&send.partition) else { continue };
+            let log_start = match (fate, removed) {
+                (RecordFate::Kept | RecordFate::Waiting | RecordFate::Open, _) => Offset::ZERO,
+                (RecordFate::KeptFrom(start), _) => *start,
+                (RecordFate::Expired(_), _) | (RecordFate::Deleted(_), None) => Offset(i64::MAX),
                 _ => continue,
             };
             let compacted =
                 removed.filter(|removed| !removed.cause.is_retention()).map_or(0, |removed| removed.records);
-            let offsets = first..first + send.count as i64;
-            let records = Acknowledged {
-                offsets,
-                log_start,
-                remaining: record.count.saturating_sub(compacted),
-                at: *at,
-            };
+            let remaining = (send.count as u64).saturating_sub(compacted);
+            let records = Acknowledged { offsets, log_start, remaining, at };
             for index in indexes {
                 let reader = &mut readers[*index];
-                if !matches!(record.fate, Fate::Open)
-                    || reader.consumers.iter().any(|(_, it)| !it.reads_committed())
-                {
+                if *fate != RecordFate::Open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
                     reader.add(send.partition, &records, now);
                 }
             }

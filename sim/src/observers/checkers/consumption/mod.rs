@@ -17,7 +17,8 @@ pub(crate) use stall::Stall;
 
 use super::consumed::Reader;
 use super::ledger::{Ledger, Outcome};
-use super::memory::history::{CommittedLog, History};
+use super::memory::committed_log::CommittedLog;
+use super::memory::history::History;
 use super::spans::Spans;
 use crate::base::facts::Handed;
 use crate::base::histogram::Histogram;

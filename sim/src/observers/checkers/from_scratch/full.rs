@@ -26,29 +26,30 @@ use super::full_clients::ClientResults;
 use super::full_mechanisms::Mechanisms;
 use super::full_quorum::Quorum;
 use super::full_states::States;
-use super::{Checks, Context, Finding, Observed};
+use crate::base::facts::Observed;
 use crate::base::nodes::{Nodes, Status};
-use crate::observers::checkers::memory::history::{CommittedLog, Log, Seen};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, Seen};
 use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::properties::{
     bounds, candidate_completeness, epoch_monotone, high_watermark_monotone, leader_completeness,
     log_matching, min_isr_high_watermark, one_leader_per_epoch, prefix_per_epoch, quorum_superset,
     stable_offset_monotone, weak_isr,
 };
+use crate::observers::checkers::{Checks, Context, Finding};
 use kafka::broker::view::Role;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Tests verify the checkers by recomputing their results from scratch. This is the number of simulation events between
-/// two recomputations for all partitions. In between, only changed partitions are recomputed.
+/// Tests verify the checkers by recomputing their results from scratch. This is the number of events between two
+/// recomputations for all partitions. In between, only changed partitions are recomputed.
 const ALL_EVERY: u64 = 32;
 
 /// A set of violations, each a property name and an offset.
 type Broken = BTreeSet<(&'static str, Offset)>;
 
 /// Tests verify the property checkers by recomputing their results from scratch. This is the state that the
-/// recomputation keeps from one simulation event to the next.
+/// recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
     comparisons: u64,
@@ -56,12 +57,12 @@ pub struct Full {
     /// The broker that appended records as leader in each leader epoch of a partition. The key includes the topic id to
     /// tell a recreated topic from the deleted one. In KRaft mode, replicas of both can exist at once.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
-    /// The partitions in which, as of the last simulation event, the settings allow data loss (for example, because of
-    /// an unclean election).
+    /// The partitions in which, as of the last event, the settings allow data loss (for example, because of an unclean
+    /// election).
     excused: BTreeSet<TopicPartition>,
     /// The partitions in which the settings allowed data loss (such as by an unclean election) at any time in the run.
     ever_excused: BTreeSet<TopicPartition>,
-    told: ClientResults,
+    client_results: ClientResults,
     states: States,
     mechanisms: Mechanisms,
     quorum: Quorum,
@@ -71,7 +72,7 @@ pub struct Full {
 #[derive(Copy, Clone)]
 struct Before {
     topic: Option<TopicId>,
-    life: u32,
+    incarnation: u32,
     role: Role,
     leader_epoch: LeaderEpoch,
     high_watermark: Offset,
@@ -100,16 +101,16 @@ impl Full {
         for &partition in &checks.deletions.partitions {
             self.before.retain(|(of, _), _| *of != partition);
             self.appenders.retain(|(of, ..), _| *of != partition);
-            self.told.topic_is_deleted(partition, checks);
+            self.client_results.topic_is_deleted(partition, checks);
             self.states.topic_is_deleted(partition);
             self.mechanisms.topic_is_deleted(partition);
         }
-        self.told.record_event(observed, checks, nodes);
+        self.client_results.record_event(observed, checks, nodes);
         self.states.compare(checks, nodes, fresh);
         self.quorum.compare(checks, nodes, fresh);
         self.mechanisms.compare(checks, nodes, observed, fresh);
-        self.told.check_leaders(checks, nodes);
-        self.told.find_uncommitted(observed, checks, nodes);
+        self.client_results.check_leaders(checks, nodes);
+        self.client_results.find_uncommitted(observed, checks, nodes);
         for partition in partitions {
             let Some(committed_log) = checks.history.get(partition) else { continue };
             assert_matches_cluster(committed_log, checks.history.lives.get(partition), nodes);
@@ -130,7 +131,7 @@ impl Full {
     /// Takes everything that clients returned to their applications, and recomputes from scratch which client-side
     /// properties were violated. Panics if the incremental checkers reported different violations.
     pub(in crate::observers::checkers) fn finish(&self, checks: &Checks) {
-        self.told.compare(checks, &self.ever_excused);
+        self.client_results.compare(checks, &self.ever_excused);
     }
 
     fn agree(
@@ -187,7 +188,7 @@ impl Full {
             let batches = view.log.batches();
             let now = Before {
                 topic: view.log.topic_id(),
-                life: nodes.slot(node).life,
+                incarnation: nodes.slot(node).life,
                 role: view.role,
                 leader_epoch: view.leader_epoch,
                 high_watermark: view.high_watermark,
@@ -201,9 +202,10 @@ impl Full {
             // its broker has read the id from the metadata log.
             let is_it = |before: &Before| before.topic == now.topic || before.topic.is_none();
             let Some(before) = before.filter(is_it) else { continue };
-            let same =
-                (before.life, before.role, before.leader_epoch) == (now.life, now.role, now.leader_epoch);
-            let shorter = before.life == now.life && now.batches < before.batches && now.end < before.end;
+            let same = (before.incarnation, before.role, before.leader_epoch)
+                == (now.incarnation, now.role, now.leader_epoch);
+            let shorter =
+                before.incarnation == now.incarnation && now.batches < before.batches && now.end < before.end;
             if shorter
                 && let (Role::Follower(_), Some((offset, _))) =
                     (now.role, epoch_monotone::entry_at_log_end(&view))
@@ -254,16 +256,27 @@ fn describe(committed_log: &CommittedLog) -> String {
         state = committed_log.state
     );
     for seen in &committed_log.replicas {
-        let Seen { node, alive, life, role, leader_epoch, high_watermark, end, isr, complete, .. } = seen;
+        let Seen {
+            node,
+            alive,
+            life: incarnation,
+            role,
+            leader_epoch,
+            high_watermark,
+            end,
+            isr,
+            complete,
+            ..
+        } = seen;
         text += &format!(
-            "\n  replica on {node}: running={alive}, incarnation={life}, role={role:?}, leader epoch={leader_epoch}, high watermark={high_watermark}, log end offset={end}, ISR={isr:?}, committed batches in its log={complete}"
+            "\n  replica on {node}: running={alive}, incarnation={incarnation}, role={role:?}, leader epoch={leader_epoch}, high watermark={high_watermark}, log end offset={end}, ISR={isr:?}, committed batches in its log={complete}"
         );
     }
     text
 }
 
 /// Panics unless the checkers' copy of a partition's state equals the actual state in the simulated cluster.
-fn assert_matches_cluster(committed_log: &CommittedLog, life: Option<&LogLife>, nodes: &Nodes) {
+fn assert_matches_cluster(committed_log: &CommittedLog, cleanup: Option<&LogLife>, nodes: &Nodes) {
     let partition = committed_log.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
     if let (Some(state), Some(seen)) = (state, &committed_log.state) {
@@ -313,9 +326,9 @@ fn assert_matches_cluster(committed_log: &CommittedLog, life: Option<&LogLife>, 
         // The checkers keep an uncompacted copy of each log. Verify that the copy has every batch of the real log, as
         // it was before compaction. The only extra batches allowed are those that compaction has removed.
         let originals =
-            view.log.batches().iter().map(|batch| life.map_or(*batch, |life| life.original(batch)));
+            view.log.batches().iter().map(|batch| cleanup.map_or(*batch, |cleanup| cleanup.original(batch)));
         let mut originals = originals.peekable();
-        let is_removed = |batch| life.is_some_and(|life| life.cleaned.get(batch) == Some(&true));
+        let is_removed = |batch| cleanup.is_some_and(|cleanup| cleanup.cleaned.get(batch) == Some(&true));
         assert!(
             seen.batches.iter().all(|batch| originals.next_if_eq(batch).is_some() || is_removed(batch))
                 && originals.next().is_none(),
@@ -324,7 +337,7 @@ fn assert_matches_cluster(committed_log: &CommittedLog, life: Option<&LogLife>, 
     }
 }
 
-/// Returns a `Context` for running a checker at the current time, outside the handling of any simulation event.
+/// Returns a `Context` for running a checker at the current time, outside the handling of any event.
 pub(in crate::observers::checkers) fn context_without_event<'a>(
     checks: &'a Checks,
     nodes: &'a Nodes,

@@ -5,12 +5,13 @@
 //! If the settings allowed a data loss in a partition, the checkers may report fewer violations there, but not more.
 //! They may have excused a violation based on what they knew at the time.
 
-use super::ledger::{Outcome, Send};
-use super::{Checks, Handed, LifeEvent, Observed};
+use crate::base::facts::{Handed, LifeEvent, Observed};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
+use crate::observers::checkers::Checks;
 use crate::observers::checkers::deletion::partition_of;
-use crate::observers::checkers::memory::history::{CommittedLog, Seen};
+use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::properties::{
     acked_durable, committed_read, consistent_read, definite_error, end_offset_monotone, no_silent_gap,
@@ -120,8 +121,9 @@ impl ClientResults {
                 | Handed::Transaction(_) => {}
             }
         }
-        let lives = observed.lives.iter().filter(|(_, life)| *life != LifeEvent::DiskDamaged);
-        for (node, _) in lives {
+        let process_events =
+            observed.lives.iter().filter(|(_, process_event)| *process_event != LifeEvent::DiskDamaged);
+        for (node, _) in process_events {
             self.forget(*node);
         }
         for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
@@ -172,7 +174,7 @@ impl ClientResults {
     /// position then equals the last log end offset that a broker reported to the consumer.
     fn begins(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
-        let told = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
+        let returned = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
             Delivery::EndOffset { partition: of, offset, .. } if (*to, of) == (node, partition) => {
                 Some(*offset)
             }
@@ -188,7 +190,7 @@ impl ClientResults {
             .iter()
             .map(|seen| seen.start)
             .chain([checks.history.ever_deleted(committed_log)]);
-        if told != Some(*to) && starts.into_iter().all(|start| start < *to) {
+        if returned != Some(*to) && starts.into_iter().all(|start| start < *to) {
             self.late_starts.insert((*partition, *to));
         }
     }
@@ -211,7 +213,7 @@ impl ClientResults {
     }
 
     /// Checks, for each consumer, whether every current or former leader has the last batch that the consumer read.
-    /// Called after every simulation event.
+    /// Called after every event.
     pub(in crate::observers::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
             let Some(committed_log) = checks.history.get(*partition) else { continue };
@@ -254,8 +256,8 @@ impl ClientResults {
             given.start = given.start.min(*from);
         }
         let first_gap = given.position;
-        let life = checks.history.lives.get(*partition);
-        let cleaned = || life.into_iter().flat_map(|life| life.cleaned.keys());
+        let cleanup = checks.history.lives.get(*partition);
+        let cleaned = || cleanup.into_iter().flat_map(|cleanup| cleanup.cleaned.keys());
         let covered = |offset: Offset| {
             cleaned().any(|batch| batch.base_offset <= offset && offset <= batch.last_offset)
                 || batches
@@ -296,7 +298,7 @@ impl ClientResults {
         self.gaps.extend(skipped.map(|batch| (*partition, batch.base_offset)));
     }
 
-    /// Finds and stores the uncommitted records that `read_committed` consumers have received in this simulation event.
+    /// Finds and stores the uncommitted records that `read_committed` consumers have received in this event.
     pub(in crate::observers::checkers) fn find_uncommitted(
         &mut self,
         observed: &Observed<'_>,
@@ -392,19 +394,19 @@ impl ClientResults {
             // Assert that the `committed-read` checker reported every uncommitted read that this test code found. The
             // checker may report more reads, because it identifies records by their batch. This test code can identify
             // a record only if its value is short, unique text.
-            let told =
+            let is_reported =
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
             assert!(
-                of_this(&self.uncommitted).iter().all(told),
+                of_this(&self.uncommitted).iter().all(is_reported),
                 "the incremental checker and the from-scratch check disagree about {} in {partition}",
                 committed_read::INFO.name
             );
             // The `definite-error` checker may report more violations than this test code finds. At the end of the run,
             // the checker also searches the logs for failed records that no consumer has read.
-            let told =
+            let is_reported =
                 |offset: &Offset| checks.found.contains(&(definite_error::INFO.name, partition, *offset));
             assert!(
-                of_this(&self.refused).iter().all(told),
+                of_this(&self.refused).iter().all(is_reported),
                 "the incremental checker missed a violation of {} in {partition}",
                 definite_error::INFO.name
             );
@@ -461,7 +463,7 @@ impl ClientResults {
         for (node, delivery) in &self.deliveries {
             if let Delivery::EndOffset { partition, offset, .. } = delivery
                 && *partition == of
-                && last.insert(*node, *offset).is_some_and(|told| told > *offset)
+                && last.insert(*node, *offset).is_some_and(|earlier| earlier > *offset)
             {
                 broken.insert(*offset);
             }

@@ -2,13 +2,14 @@
 //! uses a copy of every replica's previous state.
 
 use super::full::context_without_event;
-use super::{Checks, Finding, LifeEvent, Observed};
+use crate::base::facts::{LifeEvent, Observed};
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::memory::history::Deletion;
+use crate::observers::checkers::memory::committed_log::Deletion;
 use crate::observers::checkers::properties::{
     appended_once, completable_produce, isr_entry, isr_shrinks, own_orders, restart_keeps, start_as_ordered,
     stopped_in_turn,
 };
+use crate::observers::checkers::{Checks, Finding};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
@@ -16,7 +17,7 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Test-only state for a second, independent check of each change to a replica, which verifies the regular checkers. It
-/// holds the previous state of every replica and broker, for comparison after the next simulation event.
+/// holds the previous state of every replica and broker, for comparison after the next event.
 #[derive(Clone, Default)]
 pub(in crate::observers::checkers) struct Mechanisms {
     held: BTreeMap<(TopicPartition, NodeId), ReplicaCopy>,
@@ -32,7 +33,7 @@ pub(in crate::observers::checkers) struct Mechanisms {
 /// A copy of a replica's state, taken when the replica last changed.
 #[derive(Clone)]
 struct ReplicaCopy {
-    life: u32,
+    incarnation: u32,
     role: Role,
     epoch: LeaderEpoch,
     end: Offset,
@@ -65,9 +66,9 @@ impl Mechanisms {
         observed: &Observed<'_>,
         fresh: &[Finding],
     ) {
-        for (node, life) in observed.lives {
+        for (node, process_event) in observed.lives {
             let of_node = self.held.iter_mut().filter(|((_, on), _)| on == node);
-            of_node.for_each(|(_, held)| held.lost_power |= *life == LifeEvent::LostPower);
+            of_node.for_each(|(_, held)| held.lost_power |= *process_event == LifeEvent::LostPower);
         }
         let mut broken = Broken::new();
         self.orders(nodes, &mut broken);
@@ -127,12 +128,12 @@ impl Mechanisms {
         let committed_log =
             checks.history.get(partition).expect("a changed partition is known to the checkers");
         let (start, end, batches) = (view.log.start_offset(), view.log.end_offset(), view.log.batches());
-        let life = checks.history.lives.get(partition);
+        let cleanup = checks.history.lives.get(partition);
         let batches: Vec<_> =
-            batches.iter().map(|batch| life.map_or(*batch, |life| life.original(batch))).collect();
+            batches.iter().map(|batch| cleanup.map_or(*batch, |cleanup| cleanup.original(batch))).collect();
         let batches = &batches[..];
         let mut now = ReplicaCopy {
-            life: nodes.slot(node).life,
+            incarnation: nodes.slot(node).life,
             role: view.role,
             epoch: view.leader_epoch,
             end,
@@ -147,10 +148,11 @@ impl Mechanisms {
             broken.insert((start_as_ordered::INFO.name, Some(partition), None));
         }
         let before = self.held.remove(&key);
-        if let Some(before) = before.as_ref().filter(|before| before.life != now.life) {
+        if let Some(before) = before.as_ref().filter(|before| before.incarnation != now.incarnation) {
             let safe = if before.lost_power { before.flushed } else { before.end };
             let kept = |batch: &&BatchInfo| {
-                batches.contains(batch) || life.is_some_and(|life| life.cleaned.get(batch) == Some(&true))
+                batches.contains(batch)
+                    || cleanup.is_some_and(|cleanup| cleanup.cleaned.get(batch) == Some(&true))
             };
             let mut needed =
                 before.batches.iter().filter(|batch| batch.last_offset >= start && batch.last_offset < safe);
@@ -159,7 +161,9 @@ impl Mechanisms {
                 .extend(lost.map(|lost| (restart_keeps::INFO.name, Some(partition), Some(lost.base_offset))));
         }
         let leads_on = before
-            .filter(|old| (old.life, old.role, old.epoch) == (now.life, Role::Leader, now.epoch))
+            .filter(|old| {
+                (old.incarnation, old.role, old.epoch) == (now.incarnation, Role::Leader, now.epoch)
+            })
             .filter(|_| now.role == Role::Leader);
         if let Some(before) = leads_on {
             let came = view.followers.iter().filter(|remote| {
@@ -228,18 +232,18 @@ impl Mechanisms {
 
     fn agree(&self, broken: &Broken, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         for (property, partition, offset) in broken.iter().filter(|(name, ..)| checks.in_force(name)) {
-            let told = checks.found.iter().any(|(name, of, at)| {
+            let is_reported = checks.found.iter().any(|(name, of, at)| {
                 name == property
                     && partition.is_none_or(|partition| partition == *of)
                     && offset.is_none_or(|offset| offset == *at)
             });
             assert!(
-                told,
+                is_reported,
                 "{property} is violated for {partition:?} at {offset:?}, {:?}, but no checker reported it",
                 nodes.now
             );
         }
-        let looked_at = [
+        let compared = [
             restart_keeps::INFO.name,
             isr_entry::INFO.name,
             own_orders::INFO.name,
@@ -253,7 +257,7 @@ impl Mechanisms {
                 *name == finding.property && of.is_none_or(|of| of == finding.partition)
             };
             let is_shown = match finding.property {
-                name if looked_at.contains(&name) => broken.iter().any(shows),
+                name if compared.contains(&name) => broken.iter().any(shows),
                 name if name == isr_shrinks::INFO.name => self.any_member_lags(finding.partition, nodes),
                 _ => true,
             };
@@ -268,7 +272,7 @@ impl Mechanisms {
     /// Returns whether some member of a leader's ISR has lagged for so long that the leader should have removed it.
     fn any_member_lags(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
         nodes.brokers().any(|(node, broker)| {
-            let (Some(view), Some((looked, most))) =
+            let (Some(view), Some((checked_at, most))) =
                 (nodes.replica(broker, partition), broker.lag_check(partition))
             else {
                 return false;
@@ -277,7 +281,7 @@ impl Mechanisms {
             let members = view.followers.iter().filter(|remote| view.isr.contains(&remote.broker));
             members.map(|remote| remote.log_end).any(|end| {
                 let passed = held.grown.iter().find(|(_, reached)| *reached > end);
-                passed.is_some_and(|(since, _)| looked > *since + isr_shrinks::allowed(most))
+                passed.is_some_and(|(since, _)| checked_at > *since + isr_shrinks::allowed(most))
             })
         })
     }

@@ -3,12 +3,12 @@
 //! This check shares one piece of logic with the incremental checkers: deciding whether so many controllers have lost
 //! their disks that a loss of metadata is not a violation.
 
-use super::{Checks, Finding};
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::quorum_seen;
 use crate::observers::checkers::properties::{
     committed_metadata, one_quorum_leader, quorum_high_watermark, unfenced_isr,
 };
+use crate::observers::checkers::{Checks, Finding};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::metadata::image::MetadataImage;
 use std::collections::{BTreeMap, BTreeSet};

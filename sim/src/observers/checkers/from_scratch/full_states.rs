@@ -1,15 +1,15 @@
 //! For tests: checks the invariants of the controller's partition states (leader, leader epoch and ISR) from scratch,
 //! using a copy of the previous states.
 
-use super::{Checks, Finding};
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::properties::{eligible_isr, isr_subset, one_active_controller};
+use crate::observers::checkers::{Checks, Finding};
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::zookeeper::znode::{PartitionState, ZnodeData, topic_path};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A copy of each partition's state (leader, leader epoch and ISR) after the last simulation event. Tests compare the
-/// next state with this copy.
+/// A copy of each partition's state (leader, leader epoch and ISR) after the last event. Tests compare the next state
+/// with this copy.
 #[derive(Clone, Default)]
 pub(in crate::observers::checkers) struct States {
     before: BTreeMap<TopicPartition, PartitionState>,
@@ -38,8 +38,12 @@ impl States {
             let (now, _) =
                 agreed.partition_state(partition).expect("the controller has a state for the partition");
             if violates_isr_subset(partition, now, self.added.entry(partition).or_default(), nodes) {
-                let told = checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
-                assert!(told || !checks.in_force(SUBSET), "{SUBSET} is violated for {partition}: {now:?}");
+                let is_reported =
+                    checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
+                assert!(
+                    is_reported || !checks.in_force(SUBSET),
+                    "{SUBSET} is violated for {partition}: {now:?}"
+                );
                 broken.insert((SUBSET, partition));
             }
             let before = self.before.insert(partition, now.clone());
@@ -65,8 +69,7 @@ impl States {
             let found = fresh.iter().filter(|finding| finding.property == property);
             let found: BTreeSet<_> = found.map(|finding| (property, finding.partition)).collect();
             let again: BTreeSet<_> = broken.iter().copied().filter(|(name, _)| *name == property).collect();
-            // A violation of `isr-subset` can last for several simulation events. The checker reports it only in the
-            // first one.
+            // A violation of `isr-subset` can last for several events. The checker reports it only in the first one.
             let agree = if property == SUBSET { found.is_subset(&again) } else { found == again };
             assert!(
                 agree,

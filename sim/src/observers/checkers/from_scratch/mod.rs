@@ -6,5 +6,3 @@ pub(in crate::observers::checkers) mod full_clients;
 pub(in crate::observers::checkers) mod full_mechanisms;
 pub(in crate::observers::checkers) mod full_quorum;
 pub(in crate::observers::checkers) mod full_states;
-
-use super::*;

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 impl CommittedLog {
     /// Returns why this partition may currently lose data without a violation, or `None` if it may not. The reason is
-    /// an unclean election, or a power loss on at least `min.insync.replicas` machines. If `min.insync.replicas` has
-    /// changed during the run, its lowest value applies.
+    /// an unclean election, or a power loss on all replicas or on at least `min.insync.replicas` machines. If
+    /// `min.insync.replicas` has changed during the run, its lowest value applies.
     pub fn declared(&self) -> Option<Declared> {
         self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
     }
@@ -45,15 +45,17 @@ impl CommittedLog {
     /// Returns why this batch may be lost without a violation, or `None` if it may not. The possible reasons are:
     ///
     /// - An unclean election or a power loss currently allows the partition to lose data.
-    /// - At least `min.insync.replicas` machines lost the batch earlier, even if they have since recovered.
+    /// - All replicas, or at least `min.insync.replicas` machines, lost the batch earlier, even if they have since
+    ///   recovered.
     /// - The batch was committed only by a leader that an unclean election had already replaced.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         let by_deposition = || self.is_of_a_deposed_leader(batch).then_some(Declared::UncleanElection);
         self.excuse_of(batch, self.minimum_of(batch)).or_else(by_deposition)
     }
 
-    /// Returns whether the loss of this batch is allowed because at least `min.insync.replicas` machines lost power. If
-    /// the batch was lost in such a power failure, the result stays true after the machines have recovered.
+    /// Returns whether the loss of this batch is allowed because all replicas, or at least `min.insync.replicas`
+    /// machines, lost power. If the batch was lost in such a power failure, the result stays true after the machines
+    /// have recovered.
     pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
         self.excuse(batch) == Some(Declared::PowerLoss)
             || self

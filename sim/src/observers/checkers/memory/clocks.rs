@@ -20,7 +20,7 @@ type Jump = (Time, i64);
 pub(in crate::observers::checkers) struct Clocks {
     /// The reading of every wall clock at virtual time zero.
     epoch_millis: i64,
-    /// The nodes whose wall clock was changed in the current simulation event, until `read_changed` processes them.
+    /// The nodes whose wall clock was changed in the current event, until `read_changed` processes them.
     changed: Vec<NodeId>,
     /// For each node whose wall clock was changed, the times and sizes of the clock's forward jumps. The value is
     /// `None` if the clock was set back or runs at a different speed.
@@ -40,10 +40,18 @@ pub(in crate::observers::checkers) struct Clock<'a> {
 
 impl Clock<'_> {
     /// Returns an upper bound for the milliseconds by which the clock has advanced between two virtual times.
+    ///
+    /// A wall clock shows whole milliseconds, so two readings can differ by 1 ms more than the whole milliseconds
+    /// between them: at 0.9 ms and 1.1 ms it shows 0 and 1.
     pub fn millis_between(&self, from: Time, to: Time) -> i64 {
-        let jumps = self.jumps.iter().filter(|(at, _)| *at >= from);
-        jumps.fold(to.since(from).millis() as i64 + 1, |sum, (_, millis)| sum.saturating_add(*millis))
+        whole_millis_between(self.jumps, from, to).saturating_add(1)
     }
+}
+
+/// Returns the whole milliseconds between two virtual times, plus the jumps from the first time on.
+fn whole_millis_between(jumps: &[Jump], from: Time, to: Time) -> i64 {
+    let jumps = jumps.iter().filter(|(at, _)| *at >= from);
+    jumps.fold(to.since(from).millis() as i64, |sum, (_, millis)| sum.saturating_add(*millis))
 }
 
 impl Clocks {
@@ -52,8 +60,8 @@ impl Clocks {
         Clocks { epoch_millis, ..Clocks::default() }
     }
 
-    /// Marks a node's wall clock as changed. The caller must then call [`Clocks::read_changed`] in the same simulation
-    /// event, to measure the change.
+    /// Marks a node's wall clock as changed. The caller must then call [`Clocks::read_changed`] in the same event, to
+    /// measure the change.
     pub fn on_change(&mut self, node: NodeId) {
         self.changed.push(node);
     }
@@ -72,7 +80,7 @@ impl Clocks {
             self.largest_lead = self.largest_lead.max(elapsed.saturating_sub(now.millis() as i64));
             let known = Arc::make_mut(&mut self.jumps).entry(node).or_insert(Some(Vec::new()));
             let Some(jumps) = known else { continue };
-            let before = Clock { wall: Timestamp::NONE, jumps }.millis_between(Time::ZERO, now) - 1;
+            let before = whole_millis_between(jumps, Time::ZERO, now);
             match elapsed.saturating_sub(before) {
                 millis @ 1.. => jumps.push((now, millis)),
                 _ => *known = None,

@@ -73,8 +73,8 @@ pub struct Drop {
     pub node: NodeId,
     /// The time at which the checkers noticed that the batch was removed from the replica's log.
     pub at: Time,
-    /// Why the batch was removed, as text for a report: for example a power loss, or the release-specific Kafka
-    /// behaviour (a field of `Era`, with its value) that caused a truncation.
+    /// Why the batch was removed, as text for a report: for example a power loss, or the rule and value that caused a
+    /// truncation.
     pub why: Arc<str>,
     /// Whether a power loss or disk damage removed the batch.
     pub by_loss: bool,
@@ -141,8 +141,7 @@ pub struct StateSeen {
     pub leaving: Vec<BrokerId>,
 }
 
-/// Describes how one simulation event changed a partition's state (such as its leader or ISR) in ZooKeeper or in the
-/// metadata log.
+/// Describes how one event changed a partition's state (such as its leader or ISR) in ZooKeeper or in the metadata log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateChange {
     /// The partition whose state changed.

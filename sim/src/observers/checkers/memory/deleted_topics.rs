@@ -37,10 +37,10 @@ impl DeletedTopics {
     }
 
     /// Stores the offset and CRC of each batch of a partition whose topic has just been deleted.
-    pub fn add(&mut self, committed_log: &CommittedLog, life: Option<&LogLife>, at: Time) {
+    pub fn add(&mut self, committed_log: &CommittedLog, cleanup: Option<&LogLife>, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(committed_log.partition).or_default());
         let held = committed_log.replicas.iter().flat_map(|seen| seen.batches.iter());
-        let held = held.chain(life.into_iter().flat_map(|life| life.originals.keys()));
+        let held = held.chain(cleanup.into_iter().flat_map(|cleanup| cleanup.originals.keys()));
         held.chain(committed_log.drops.iter().map(|drop| &drop.batch))
             .for_each(|batch| deleted.add(batch, at));
     }

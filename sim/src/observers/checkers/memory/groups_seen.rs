@@ -4,7 +4,8 @@
 //! A coordinator writes every change of a group to its partition of `__consumer_offsets`. So groups are observed when
 //! that partition changes, and when a coordinator has loaded it.
 
-use super::history::{CommittedLog, History};
+use super::committed_log::CommittedLog;
+use super::history::History;
 use crate::base::nodes::{Nodes, Process, Status};
 use kafka::consumer::member::Member;
 use kafka::consumer::protocol;
@@ -241,7 +242,7 @@ impl GroupsSeen {
 
     /// Updates the observed state of the groups in a changed partition of `__consumer_offsets`, if this broker is their
     /// coordinator.
-    pub(in crate::observers::checkers) fn on_mark(
+    pub(in crate::observers::checkers) fn on_replica_changed(
         &mut self,
         node: NodeId,
         partition: TopicPartition,

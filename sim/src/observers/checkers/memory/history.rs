@@ -1,19 +1,16 @@
 //! Tracks the state of every replica, and how that state changes, as input for all checkers.
 //!
-//! After a simulation event, each changed replica is compared with its last observed state. The comparison produces a
-//! [`Change`] and updates the partition's list of committed batches ([`super::committed_log`]). Its cost depends on the
-//! size of the change, not on the size of the log.
+//! After an event, each changed replica is compared with its last observed state. The comparison produces a [`Change`]
+//! and updates the partition's list of committed batches ([`super::committed_log`]). Its cost depends on the size of
+//! the change, not on the size of the log.
 
-use super::LifeEvent;
-pub use super::committed_log::{
-    Committed, CommittedLog, Declared, Deletion, Drop, Link, Log, Read, Seen, StateChange, StateSeen,
-    duplicate, find, first_disagreement, goes_on_alike, holding,
-};
+pub use super::committed_log::{CommittedLog, Deletion, Drop, Seen, StateChange, StateSeen, find, holding};
 use super::deleted_topics::DeletedTopics;
 use super::log_life::LogLife;
 use super::logical_log::{LogLives, Task};
 use super::reused_offsets::ReusedOffsets;
 use super::seen::share_log;
+use crate::base::facts::LifeEvent;
 use crate::base::nodes::{NodeSlot, Nodes, Process, Status};
 use crate::observers::checkers::properties::restart_keeps;
 use kafka::broker::Broker;
@@ -26,7 +23,7 @@ use kafka::zookeeper::znode::{ZnodeData, topic_path};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Describes how one simulation event changed a replica of a partition: for example its log, its role or its ISR.
+/// Describes how one event changed a replica of a partition: for example its log, its role or its ISR.
 #[derive(Clone, Debug)]
 pub struct Change {
     /// The node that hosts the replica.
@@ -110,7 +107,7 @@ impl History {
 
     /// Returns the highest offset below which any replica has deleted records, even if the offsets were reused since.
     pub(in crate::observers::checkers) fn ever_deleted(&self, committed_log: &CommittedLog) -> Offset {
-        committed_log.deleted.max(self.reused.end(committed_log.partition))
+        self.reused.ever_deleted(committed_log)
     }
 
     /// Frees each partition's list of all batches that were ever in a replica's log ([`CommittedLog::links`]). The
@@ -130,7 +127,7 @@ impl History {
 
     /// Returns the observed state of a partition, and its `LogLife` for modification. The `LogLife` lists what
     /// retention and compaction have removed.
-    pub(in crate::observers::checkers) fn with_life_mut(
+    pub(in crate::observers::checkers) fn with_cleanup_mut(
         &mut self,
         partition: TopicPartition,
     ) -> Option<(&CommittedLog, &mut LogLife)> {
@@ -331,7 +328,7 @@ impl History {
     pub(in crate::observers::checkers) fn on_process_event(
         &mut self,
         node: NodeId,
-        life: LifeEvent,
+        process_event: LifeEvent,
         nodes: &Nodes,
     ) {
         let alive = nodes.slot(node).status != Status::Down;
@@ -340,9 +337,9 @@ impl History {
                 continue;
             }
             let committed_log = Arc::make_mut(committed_log);
-            if matches!(life, LifeEvent::LostPower | LifeEvent::DiskDamaged) {
+            if matches!(process_event, LifeEvent::LostPower | LifeEvent::DiskDamaged) {
                 committed_log.lossy.insert(node);
-                if life == LifeEvent::DiskDamaged {
+                if process_event == LifeEvent::DiskDamaged {
                     committed_log.damaged.insert(node);
                 }
             }
@@ -354,8 +351,8 @@ impl History {
                 .find(|seen| seen.node == node)
                 .expect("the replica was just found");
             seen.alive = alive && !is_offline;
-            seen.lost_power |= life == LifeEvent::LostPower;
-            if life != LifeEvent::DiskDamaged {
+            seen.lost_power |= process_event == LifeEvent::LostPower;
+            if process_event != LifeEvent::DiskDamaged {
                 seen.role = Role::Idle;
                 seen.isr.clear();
             }
@@ -366,7 +363,7 @@ impl History {
     /// view of the replica, the partition's `CommittedLog` and its [`History::ever_deleted`]. Returns `None` if the
     /// replica does not exist.
     #[inline]
-    pub(in crate::observers::checkers) fn on_mark<'nodes>(
+    pub(in crate::observers::checkers) fn on_replica_changed<'nodes>(
         &mut self,
         node: NodeId,
         partition: TopicPartition,
@@ -377,9 +374,9 @@ impl History {
     }
 
     /// Updates the checkers' copy of a replica's state one last time when the broker's process ends. The update is
-    /// needed because a broker can commit records, send responses and stop, all in one simulation event. Call this
-    /// function before passing the end of the process to [`History::on_process_event`].
-    pub(in crate::observers::checkers) fn on_last_mark(
+    /// needed because a broker can commit records, send responses and stop, all in one event. Call this function before
+    /// passing the end of the process to [`History::on_process_event`].
+    pub(in crate::observers::checkers) fn on_last_change(
         &mut self,
         node: NodeId,
         partition: TopicPartition,
@@ -532,9 +529,9 @@ impl History {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
             // lost.
-            let life = self.lives.get(partition);
+            let cleanup = self.lives.get(partition);
             let is_stored =
-                |batch: &BatchInfo| life.is_none_or(|life| life.cleaned.get(batch) != Some(&true));
+                |batch: &BatchInfo| cleanup.is_none_or(|cleanup| cleanup.cleaned.get(batch) != Some(&true));
             // A truncation that a directory failure has interrupted explains only the loss of uncommitted batches.
             let is_needed = |batch: &BatchInfo| {
                 !may_have_truncated
@@ -560,7 +557,7 @@ impl History {
         }
         if (isr_changed || role_changed)
             && view.role == Role::Leader
-            && self.lives.get(partition).is_some_and(|life| !life.cleaned.is_empty())
+            && self.lives.get(partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
         {
             self.lives.tasks.push((node, partition, Task::Isr));
         }
@@ -587,14 +584,12 @@ impl History {
         let is_unclean = committed_log.unclean_pending
             && view.role == Role::Leader
             && Some(view.leader_epoch) >= committed_log.unclean;
-        if is_unclean || role_changed && committed_log.current_leader() == Some(index) {
-            self.reused.on_election(committed_log, index, at);
+        let is_elected = is_unclean || role_changed && committed_log.current_leader() == Some(index);
+        let reuses_offsets = is_elected && self.reused.on_election(committed_log, index);
+        if is_unclean || reuses_offsets {
+            committed_log.follow(index, committed_log.common_prefix(index), committed_log.declared(), at);
         }
-        if is_unclean {
-            let from = committed_log.common_prefix(index);
-            committed_log.follow(index, from, Some(Declared::UncleanElection), at);
-            committed_log.unclean_pending = false;
-        }
+        committed_log.unclean_pending &= !is_unclean;
         let passed_before = before.filter(|_| !role_changed).unwrap_or(Offset::ZERO);
         let committed_from = committed_log.commit(index, passed_before, at);
         let change = Change {
@@ -612,7 +607,7 @@ impl History {
             high_watermark_before: before,
             committed_from,
         };
-        let ever_deleted = committed_log.deleted.max(self.reused.end(partition));
+        let ever_deleted = self.reused.ever_deleted(committed_log);
         Some((change, view, committed_log, ever_deleted))
     }
 }
@@ -649,8 +644,7 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
 fn drop_cause(committed_log: &CommittedLog, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
     match view.last_cut {
         Some(decided) if view.role != Role::Idle => {
-            let (release_dependent_behaviour, variant_in_use) = (&decided.rule, &decided.value);
-            (format!("rule {release_dependent_behaviour} {variant_in_use}").into(), false)
+            (format!("rule {} {}", decided.rule, decided.value).into(), false)
         }
         _ if !committed_log.lossy.contains(&node) => ("log recovery".into(), false),
         _ if committed_log.damaged.contains(&node) => ("disk damage".into(), true),

@@ -83,7 +83,7 @@ pub(in crate::observers::checkers) struct Stored {
 
 /// A record that the log cleaner removed because of a later, uncommitted record with the same key. This is possible
 /// before Kafka 3.1.0, where the cleaner does not stop at the high watermark (KAFKA-13194). The simulator calls this
-/// release-dependent behaviour `cleanable-end`.
+/// rule `cleanable-end`.
 #[derive(Clone, Debug)]
 pub(in crate::observers::checkers) struct AtRisk {
     pub node: NodeId,
@@ -105,8 +105,7 @@ pub(in crate::observers::checkers) struct LogLife {
     /// The batches that retention has deleted on any replica, sorted by base offset and CRC.
     pub expired: SharedList<Expired>,
     /// The batches that retention deleted before they were committed, oldest first. Up to Kafka 0.11.0.0, retention can
-    /// delete segments above the high watermark (KAFKA-5634). The simulator calls this release-dependent behaviour
-    /// `retention-bound`.
+    /// delete segments above the high watermark (KAFKA-5634). The simulator calls this rule `retention-bound`.
     pub expired_uncommitted: SharedList<BatchInfo>,
     /// Each replica's log as it is on disk, after compaction. Empty unless the partition is or was compacted.
     pub stored: BTreeMap<NodeId, Stored>,

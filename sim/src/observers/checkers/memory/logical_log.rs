@@ -47,7 +47,7 @@ pub(in crate::observers::checkers) enum Task {
 #[derive(Clone, Default, Debug)]
 pub(in crate::observers::checkers) struct LogLives {
     partitions: PartitionMap<Arc<LogLife>>,
-    /// The changes to replicas that the current simulation event has made, and that have not been checked yet.
+    /// The changes to replicas that the current event has made, and that have not been checked yet.
     pub tasks: Vec<(NodeId, TopicPartition, Task)>,
 }
 
@@ -75,7 +75,7 @@ impl LogLives {
     pub fn with_originals(&self, deliveries: &[(NodeId, Delivery)]) -> Option<Vec<(NodeId, Delivery)>> {
         let is_affected = |(_, delivery): &(NodeId, Delivery)| {
             let Delivery::Polled { partition, .. } = delivery else { return false };
-            self.get(*partition).is_some_and(|life| !life.originals.is_empty())
+            self.get(*partition).is_some_and(|cleanup| !cleanup.originals.is_empty())
         };
         if self.partitions.is_empty() || !deliveries.iter().any(is_affected) {
             return None;
@@ -83,9 +83,9 @@ impl LogLives {
         let mut restored = deliveries.to_vec();
         for (_, delivery) in &mut restored {
             if let Delivery::Polled { partition, batches, .. } = delivery
-                && let Some(life) = self.get(*partition)
+                && let Some(cleanup) = self.get(*partition)
             {
-                batches.iter_mut().for_each(|batch| life.restore_identity(batch));
+                batches.iter_mut().for_each(|batch| cleanup.restore_identity(batch));
             }
         }
         Some(restored)
@@ -124,24 +124,25 @@ impl LogLives {
     #[cold]
     fn on_retention(&mut self, committed_log: &mut CommittedLog, index: usize, log: &PartitionLog, at: Time) {
         let (seen, start, config) = (&committed_log.replicas[index], log.start_offset(), log.config());
-        let life = self.get_mut(committed_log.partition);
+        let cleanup = self.get_mut(committed_log.partition);
         let is_deleted = |batch: &&BatchInfo| batch.last_offset < start;
         let by_size = config.retention_bytes.is_some_and(|bytes| log.size() >= bytes);
         let cause = if by_size { RemovalCause::RetentionSize } else { RemovalCause::RetentionTime };
         let readable =
             seen.batches.iter().take_while(is_deleted).filter(|batch| batch.last_offset >= seen.start);
-        life.on_expired(readable, Removal { at, node: seen.node, cause, was_committed: false });
+        cleanup.on_expired(readable, Removal { at, node: seen.node, cause, was_committed: false });
         let committed_end = committed_log.committed_end().max(seen.high_watermark);
         let first_uncommitted = seen.batches.partition_point(|batch| batch.last_offset < committed_end);
-        life.expired_uncommitted
+        cleanup
+            .expired_uncommitted
             .extend(seen.batches.iter_from(first_uncommitted).take_while(is_deleted).copied());
-        life.retained_from = life.retained_from.max(start);
-        let stored = life.stored.get(&seen.node).map_or(&seen.batches, |stored| &stored.batches);
+        cleanup.retained_from = cleanup.retained_from.max(start);
+        let stored = cleanup.stored.get(&seen.node).map_or(&seen.batches, |stored| &stored.batches);
         let deleted = stored.iter().take_while(is_deleted).copied().collect();
         let task = Task::Retention { deleted, start: seen.start, high_watermark: seen.high_watermark };
         let node = seen.node;
         committed_log.deleted = committed_log.deleted.max(start);
-        forget_deleted(committed_log, life);
+        forget_deleted(committed_log, cleanup);
         self.tasks.push((node, committed_log.partition, task));
     }
 
@@ -154,16 +155,17 @@ impl LogLives {
         is_compacted: bool,
         restarted: bool,
     ) -> (usize, Vec<BatchInfo>) {
-        let life = Arc::make_mut(self.partitions.get_or_insert_with(committed_log.partition, Arc::default));
+        let cleanup =
+            Arc::make_mut(self.partitions.get_or_insert_with(committed_log.partition, Arc::default));
         let (seen, now) = (&committed_log.replicas[index], log.batches());
         let (node, offsets) = (seen.node, (log.start_offset(), log.end_offset()));
         if !is_compacted {
             return match restarted {
-                true => rebuild(life, committed_log, index, now, offsets, Cleaning::None),
+                true => rebuild(cleanup, committed_log, index, now, offsets, Cleaning::None),
                 false => committed_log.replicas[index].take_log(now, offsets.0),
             };
         }
-        let before = life.stored.remove(&node).filter(|_| seen.life > 0);
+        let before = cleanup.stored.remove(&node).filter(|_| seen.life > 0);
         let current = log.config().delete_retention;
         let delete_retention = before.as_ref().map_or(current, |before| before.delete_retention.min(current));
         let unchanged = || Stored {
@@ -188,16 +190,16 @@ impl LogLives {
         let result = if has_only_grown {
             let appended = &now[batches.len()..];
             batches.extend(appended.iter().copied());
-            (append(life, committed_log, index, appended), Vec::new())
+            (append(cleanup, committed_log, index, appended), Vec::new())
         } else {
             let before = std::mem::replace(&mut batches, now.iter().copied().collect());
             if cleaning != Cleaning::None {
                 task = Some(Task::Compaction { before, restarted });
             }
-            rebuild(life, committed_log, index, now, offsets, cleaning)
+            rebuild(cleanup, committed_log, index, now, offsets, cleaning)
         };
         let (replacements, active_base) = (log.replacements(), log.active_segment().base);
-        life.stored.insert(node, Stored { batches, replacements, active_base, delete_retention });
+        cleanup.stored.insert(node, Stored { batches, replacements, active_base, delete_retention });
         self.tasks.extend(task.map(|task| (node, committed_log.partition, task)));
         result
     }
@@ -216,7 +218,7 @@ fn is_by_retention(before: &Seen, log: &PartitionLog) -> bool {
 
 /// Frees the checkers' data about batches that retention has deleted on all running replicas. Does nothing until enough
 /// of those batches have accumulated.
-fn forget_deleted(committed_log: &mut CommittedLog, life: &mut LogLife) {
+fn forget_deleted(committed_log: &mut CommittedLog, cleanup: &mut LogLife) {
     let lowest_start = |of_running_only: bool| {
         let starts = committed_log
             .replicas
@@ -238,7 +240,7 @@ fn forget_deleted(committed_log: &mut CommittedLog, life: &mut LogLife) {
     committed_log.replicas.iter_mut().for_each(|seen| seen.complete = seen.complete.saturating_sub(count));
     let links = committed_log.links.partition_point(|link| link.batch.base_offset < of_running);
     committed_log.links.drop_front(links);
-    life.forget_below(of_all);
+    cleanup.forget_below(of_all);
 }
 
 /// Whether compaction on the replica itself may have changed the replica's log since the checkers last observed that
@@ -257,12 +259,13 @@ pub(in crate::observers::checkers) enum Cleaning {
 
 /// Adds a replica's newly stored batches to its logical log (the log as it would be without compaction). Returns the
 /// number of unchanged batches.
-fn append(life: &LogLife, committed_log: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
+fn append(cleanup: &LogLife, committed_log: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
     let mut kept = committed_log.replicas[index].batches.len();
-    for original in stored.iter().map(|batch| life.original(batch)) {
+    for original in stored.iter().map(|batch| cleanup.original(batch)) {
         let seen = &committed_log.replicas[index];
         let next = seen.batches.last().map_or(seen.start, |last| last.last_offset + 1);
-        let gap = removed_elsewhere(life, committed_log, next..original.base_offset, seen.batches.is_empty());
+        let gap =
+            removed_elsewhere(cleanup, committed_log, next..original.base_offset, seen.batches.is_empty());
         if let Some(first) = gap.first().filter(|first| first.base_offset < next) {
             let below = seen.batches.partition_point(|batch| batch.last_offset < first.base_offset);
             committed_log.replicas[index].batches.truncate(below);
@@ -281,7 +284,7 @@ fn append(life: &LogLife, committed_log: &mut CommittedLog, index: usize, stored
 /// DeleteRecords can put the log start offset inside a batch. The same applies if all lower offsets are deleted.
 /// A follower may still store diverged batches there. The caller must remove those that overlap the first batch.
 fn removed_elsewhere(
-    life: &LogLife,
+    cleanup: &LogLife,
     committed_log: &CommittedLog,
     gap: Range<Offset>,
     starts_log: bool,
@@ -290,7 +293,7 @@ fn removed_elsewhere(
         return Vec::new();
     }
     let lowest_base = if starts_log || gap.start <= committed_log.deleted { Offset::ZERO } else { gap.start };
-    let within = life.cleaned.range(first_at(lowest_base)..first_at(gap.end));
+    let within = cleanup.cleaned.range(first_at(lowest_base)..first_at(gap.end));
     let removed = within.filter(|(batch, is_whole)| **is_whole && gap.contains(&batch.last_offset));
     let mut removed: Vec<BatchInfo> = removed.map(|(batch, _)| *batch).collect();
     let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index].batches);
@@ -330,7 +333,7 @@ fn can_become(original: &BatchInfo, stored: &BatchInfo) -> bool {
 ///
 /// Returns the number of unchanged batches, and the batches that the replica has truncated or lost.
 pub(in crate::observers::checkers) fn rebuild(
-    life: &mut LogLife,
+    cleanup: &mut LogLife,
     committed_log: &mut CommittedLog,
     index: usize,
     stored: &[BatchInfo],
@@ -350,14 +353,14 @@ pub(in crate::observers::checkers) fn rebuild(
         // A power failure can undo a truncation and bring back an old batch. That batch can have the same offsets and
         // leader epoch as `original`, which replaced it. Do not mistake it for a compacted version of `original`.
         let is_back = || committed_log.last_drop(batch).is_some();
-        if can_become(original, batch) && !life.originals.contains_key(batch) && !is_back() {
-            life.originals.insert(*batch, *original);
-            life.cleaned.entry(*original).or_insert(false);
+        if can_become(original, batch) && !cleanup.originals.contains_key(batch) && !is_back() {
+            cleanup.originals.insert(*batch, *original);
+            cleanup.cleaned.entry(*original).or_insert(false);
         }
     }
 
     let (mut new, mut removed) = (Vec::with_capacity(old.len()), Vec::new());
-    let known = &*life;
+    let known = &*cleanup;
     let last_offsets = LazyCell::new(|| last_offsets_of_keys(known, cleaned_below));
     let is_removed = |batch: &&BatchInfo| {
         let is_cleanable = batch.last_offset < cleaned_below;
@@ -395,7 +398,7 @@ pub(in crate::observers::checkers) fn rebuild(
         new.extend(original);
     }
     drop(last_offsets);
-    life.cleaned.extend(removed.into_iter().map(|batch| (batch, true)));
+    cleanup.cleaned.extend(removed.into_iter().map(|batch| (batch, true)));
     replace(&mut committed_log.replicas[index], new, start)
 }
 
@@ -428,10 +431,10 @@ fn replace(seen: &mut Seen, new: Vec<BatchInfo>, start: Offset) -> (usize, Vec<B
 }
 
 /// Returns, for each record key, the highest offset below `end` at which a record with that key was written.
-fn last_offsets_of_keys(life: &LogLife, end: Offset) -> BTreeMap<&[u8], Offset> {
+fn last_offsets_of_keys(cleanup: &LogLife, end: Offset) -> BTreeMap<&[u8], Offset> {
     let mut last = BTreeMap::new();
     for entry in
-        life.contents.values().flat_map(|content| &content.records).filter(|entry| entry.offset < end)
+        cleanup.contents.values().flat_map(|content| &content.records).filter(|entry| entry.offset < end)
     {
         let Some(key) = entry.key.as_deref() else { continue };
         let known = last.entry(key).or_insert(entry.offset);
@@ -441,8 +444,8 @@ fn last_offsets_of_keys(life: &LogLife, end: Offset) -> BTreeMap<&[u8], Offset> 
 }
 
 /// Returns whether compaction could have removed all records of a batch, given as the leader originally appended it.
-fn is_removable(batch: &BatchInfo, life: &LogLife, last_offsets: &BTreeMap<&[u8], Offset>) -> bool {
-    let Some(content) = life.contents.get(batch) else { return false };
+fn is_removable(batch: &BatchInfo, cleanup: &LogLife, last_offsets: &BTreeMap<&[u8], Offset>) -> bool {
+    let Some(content) = cleanup.contents.get(batch) else { return false };
     batch.is_transactional
         || content.records.iter().all(|entry| {
             entry.is_tombstone || entry.key.as_deref().is_none_or(|key| last_offsets[key] > entry.offset)

@@ -17,5 +17,3 @@ pub(in crate::observers::checkers) mod seen;
 pub mod shared_index;
 pub mod shared_list;
 pub mod transactions;
-
-use super::*;

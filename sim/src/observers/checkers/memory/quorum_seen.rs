@@ -3,8 +3,8 @@
 //! The state is updated after a controller has handled an event, if that event changed a leader's epoch or high
 //! watermark. Clusters with ZooKeeper do not use this module.
 
-use super::LifeEvent;
 use super::shared_list::SharedList;
+use crate::base::facts::LifeEvent;
 use crate::base::nodes::Nodes;
 use kafka::ids::{LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
@@ -117,11 +117,11 @@ impl QuorumSeen {
 
     /// Updates the observed state of the metadata quorum after a controller's process has started or ended, or its disk
     /// was damaged.
-    pub fn on_process_event(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
+    pub fn on_process_event(&mut self, node: NodeId, process_event: LifeEvent, nodes: &Nodes) {
         if nodes.has_zookeeper() || !nodes.controllers().any(|(controller, _)| controller == node) {
             return;
         }
-        match life {
+        match process_event {
             LifeEvent::Started => {
                 Arc::make_mut(&mut self.alive).insert(node);
             }

@@ -7,7 +7,6 @@
 use super::committed_log::{CommittedLog, Deletion, find};
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use kafka::time::Time;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -42,6 +41,12 @@ impl ReusedOffsets {
     #[inline]
     pub(in crate::observers::checkers) fn end(&self, partition: TopicPartition) -> Offset {
         self.of(partition).map(|reuse| reuse.offsets.end).fold(Offset::ZERO, Offset::max)
+    }
+
+    /// Returns the highest offset below which any replica has deleted records, even if the offsets were reused since.
+    #[inline]
+    pub(super) fn ever_deleted(&self, committed_log: &CommittedLog) -> Offset {
+        committed_log.deleted.max(self.end(committed_log.partition))
     }
 
     /// Returns whether a batch was written after a reuse of offsets, and was lost before any replica deleted it.
@@ -84,11 +89,11 @@ impl ReusedOffsets {
     }
 
     /// Lowers `committed_log.deleted` if the new leader, the replica at `index`, reuses deleted offsets and the
-    /// settings allow it to lack records.
-    pub(super) fn on_election(&mut self, committed_log: &mut CommittedLog, index: usize, at: Time) {
+    /// settings allow it to lack records. Returns whether it does; the committed log must then follow the leader.
+    pub(super) fn on_election(&mut self, committed_log: &mut CommittedLog, index: usize) -> bool {
         let leader = &committed_log.replicas[index];
         if committed_log.deletion == Deletion::Begun || committed_log.declared().is_none() {
-            return;
+            return false;
         }
         let first = committed_log.committed.partition_point(|old| old.batch.last_offset < leader.start);
         let is_lacked = |batch: &BatchInfo| find(&leader.batches, batch.base_offset) != Some(batch);
@@ -98,13 +103,13 @@ impl ReusedOffsets {
             Reuse { leader: leader.node, epoch: leader.leader_epoch, offsets: from..committed_log.deleted };
         self.0.entry(committed_log.partition).or_default().push(reuse);
         if from >= committed_log.deleted {
-            return;
+            return false;
         }
         committed_log.deleted = from;
         for seen in &committed_log.replicas {
             committed_log.matched.cut(seen.node, from);
             committed_log.weakly_matched.cut(seen.node, from);
         }
-        committed_log.follow(index, committed_log.common_prefix(index), committed_log.declared(), at);
+        true
     }
 }

@@ -1,4 +1,4 @@
-//! Updates the checkers' copy of a replica's state and log from the broker after a simulation event.
+//! Updates the checkers' copy of a replica's state and log from the broker after an event.
 
 use super::committed_log::{Log, Seen};
 use kafka::broker::view::{ReplicaView, Role};
@@ -43,7 +43,7 @@ impl Seen {
     pub(in crate::observers::checkers) fn observe(
         &mut self,
         view: &ReplicaView<'_>,
-        life: u32,
+        incarnation: u32,
     ) -> (bool, bool) {
         self.alive = true;
         self.flushed = view.log.recovery_point();
@@ -52,7 +52,7 @@ impl Seen {
             self.maximal_isr.clear();
             self.maximal_isr.extend_from_slice(view.maximal_isr);
         }
-        self.life = life;
+        self.life = incarnation;
         self.role = view.role;
         self.leader_epoch = view.leader_epoch;
         self.high_watermark = view.high_watermark;

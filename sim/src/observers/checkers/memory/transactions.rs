@@ -13,8 +13,8 @@ mod external;
 
 pub(in crate::observers::checkers) use external::TransactionKey;
 
-use super::Handed;
 use super::history::History;
+use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
 use crate::observers::checkers::ledger::FIRST_EXTERNAL;
@@ -54,7 +54,7 @@ enum Begun {
 
 /// A logical timestamp that orders transaction calls, such as `commitTransaction()`, and their results. The counter
 /// increases at each call and at each result.
-type Moment = u64;
+type LogicalTime = u64;
 
 /// One transaction, as its application sees it.
 #[derive(Clone, Debug)]
@@ -68,8 +68,8 @@ pub struct Transaction {
     pub offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
     /// Whether a fault was injected while the transaction was open.
     pub was_struck: bool,
-    begun: Moment,
-    ended: Option<Moment>,
+    begun: LogicalTime,
+    ended: Option<LogicalTime>,
     /// The index of the producer's previous transaction. It is needed if `beginTransaction()` threw, because the
     /// records that were sent after the failed call belong to the previous transaction.
     before: Option<usize>,
@@ -116,10 +116,10 @@ struct Application {
     current: Option<usize>,
     /// The producer's pending calls, such as `commitTransaction()`. Each is stored with the logical time at which it
     /// was made, and with the index of its transaction.
-    calls: VecDeque<(TransactionCall, Moment, Option<usize>)>,
+    calls: VecDeque<(TransactionCall, LogicalTime, Option<usize>)>,
     /// The logical timestamp at which `initTransactions()` returned, which made the producer the owner of its
     /// `transactional.id`.
-    since: Option<Moment>,
+    since: Option<LogicalTime>,
     /// The other producer, if any, that has taken over this producer's `transactional.id` by calling
     /// `initTransactions()`.
     successor: Option<NodeId>,
@@ -163,13 +163,13 @@ pub struct Transactions {
     pub(in crate::observers::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that topic deletions have removed so far in the run.
     deletions: u64,
-    /// For each deleted partition, the logical timestamp (`Moment`) at which a new topic with the same name recreated
-    /// the partition. `Moment::MAX` if the partition has not been recreated.
-    recreated: Arc<BTreeMap<TopicPartition, Moment>>,
+    /// For each deleted partition, the logical timestamp (`LogicalTime`) at which a new topic with the same name
+    /// recreated the partition. `LogicalTime::MAX` if the partition has not been recreated.
+    recreated: Arc<BTreeMap<TopicPartition, LogicalTime>>,
     /// The partitions for which the latest consumer `poll` returned records of a deleted topic. A new topic with the
     /// same name may already exist.
     polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
-    now: Moment,
+    now: LogicalTime,
     external: external::ExternalTransactions,
 }
 
@@ -295,7 +295,7 @@ impl Transactions {
     }
 
     /// Updates a transaction's state when a producer call, such as `commitTransaction()`, returns or throws.
-    pub(in crate::observers::checkers) fn on_told(
+    pub(in crate::observers::checkers) fn on_result(
         &mut self,
         producer: NodeId,
         call: TransactionCall,
@@ -341,7 +341,7 @@ impl Transactions {
 
     /// Makes `producer` the owner of its `transactional.id`, because its `initTransactions()` call has succeeded. Any
     /// other producer that acquired the same id before that call was made (logical timestamp `asked`) loses the id.
-    fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
+    fn take_over_id(&mut self, producer: NodeId, asked: LogicalTime) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
         let id = applications[&producer].transactional_id.clone();
@@ -384,7 +384,7 @@ impl Transactions {
     pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         if self.are_possible() {
             self.deletions += 1;
-            Arc::make_mut(&mut self.recreated).insert(partition, Moment::MAX);
+            Arc::make_mut(&mut self.recreated).insert(partition, LogicalTime::MAX);
             self.on_poll(partition, true);
             self.delete_inputs(|to, input| to == partition.topic || input.partition == partition);
         }
@@ -420,7 +420,7 @@ impl Transactions {
     /// Called when the partition is seen in the controller's metadata. If the partition was deleted earlier, stores the
     /// logical timestamp at which it was created again.
     pub(in crate::observers::checkers) fn partition_exists(&mut self, partition: TopicPartition) {
-        if self.recreated.get(&partition) == Some(&Moment::MAX) {
+        if self.recreated.get(&partition) == Some(&LogicalTime::MAX) {
             self.now += 1;
             Arc::make_mut(&mut self.recreated).insert(partition, self.now);
         }

@@ -6,15 +6,16 @@
 //! - The last copy of an acknowledged record is dropped.
 //! - The partition lacks an acknowledged record at the end of the run.
 //!
-//! A duplicate from a producer retry counts as a copy ([`super::audit`]).
+//! A duplicate from a producer retry counts as a copy ([`crate::observers::checkers::audit`]).
 //!
 //! `leader-completeness` is usually violated earlier, at the election that causes the loss. `acked-durable` marks the
 //! moment after which the record cannot be recovered.
 
-use super::audit::{Audit, Fate};
-use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog, History, Log, duplicate, find};
+use crate::observers::checkers::audit::{Audit, RecordFate};
+use crate::observers::checkers::ledger::Outcome;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, duplicate, find};
+use crate::observers::checkers::memory::history::{Change, History};
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset, TopicPartition};
@@ -72,8 +73,7 @@ pub(in crate::observers::checkers) fn on_delivery(
 }
 
 /// Checks a produce acknowledgement that has no offset. A missing offset is normal with `acks=0`. Kafka 1.0.0 and 1.0.1
-/// may also omit the offset when the broker acknowledges a duplicate batch (the simulator calls this behaviour
-/// `forgotten-batch`).
+/// may also omit the offset when the broker acknowledges a duplicate batch (the rule `forgotten-batch`).
 fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,
@@ -138,7 +138,7 @@ pub(in crate::observers::checkers) fn on_change(
             continue;
         }
         let Outcome::Acked(at, _) = send.outcome else { continue };
-        let record = context.ledger.name(committed_log.partition, &batch);
+        let record = context.ledger.name_beside_offset(committed_log.partition, &batch);
         let drop = committed_log.last_drop(&batch).expect("the batch was just dropped");
         let (broker, cause) = (context.nodes.name(drop.node).to_owned(), drop.why.clone());
         let (partition, offset) = (committed_log.partition, batch.base_offset);
@@ -153,8 +153,8 @@ pub(in crate::observers::checkers) fn on_change(
 }
 
 pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
-    for (record, _) in audit.lost() {
-        let Fate::Lost { declared: None, how: cause } = &record.fate else { continue };
+    for (record, _) in audit.losses() {
+        let RecordFate::Lost { declared: None, how: cause } = &record.fate else { continue };
         let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
             continue;
         };

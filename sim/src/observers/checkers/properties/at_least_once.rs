@@ -7,7 +7,8 @@
 //! The application is at fault if it commits too early. It is also at fault if it passes records to other threads while
 //! `enable.auto.commit` commits their offsets. Kafka is at fault if committed offsets are lost.
 
-use super::{Context, Handed, LifeEvent, PropertyInfo, PropertyKind};
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::facts::{Handed, LifeEvent};
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
@@ -162,12 +163,12 @@ impl AtLeastOnce {
     pub(in crate::observers::checkers) fn on_process_event(
         &mut self,
         node: NodeId,
-        life: LifeEvent,
+        process_event: LifeEvent,
         groups: &GroupsSeen,
         history: &History,
         context: &mut Context<'_>,
     ) {
-        if life == LifeEvent::DiskDamaged || !self.in_progress.contains_key(&node) {
+        if process_event == LifeEvent::DiskDamaged || !self.in_progress.contains_key(&node) {
             return;
         }
         let dropped = Arc::make_mut(&mut self.in_progress).remove(&node).unwrap_or_default();

@@ -1,7 +1,8 @@
 //! `bounds`: 0 <= log start offset <= high watermark <= log end offset, and recovery point <= log end offset.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
 use kafka::ids::Offset;

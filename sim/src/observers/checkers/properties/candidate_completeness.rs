@@ -8,8 +8,8 @@
 //! elected it.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::committed_log::{Committed, Drop};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog, Drop};
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::Role;
 use kafka::era::Release;
 

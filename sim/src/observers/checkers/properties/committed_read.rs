@@ -10,10 +10,10 @@
 //! To find a record's transaction, the checker needs the `send()` call that produced the record. It finds the call by
 //! the acknowledged batch, or by the value of the call's first record. That value must be unique.
 
-use super::ledger::{Ledger, Send};
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Process};
 use crate::base::record_name::RecordName;
+use crate::observers::checkers::ledger::{Ledger, Send};
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{Decided, Written};
 use kafka::command::Delivery;
@@ -119,7 +119,7 @@ fn sends_in<'a>(
     batch: &'a RecordBatch,
     ledger: &'a Ledger,
 ) -> impl Iterator<Item = &'a Send> {
-    let told = ledger.send_of(partition, &BatchInfo::of(&batch.header));
+    let of_batch = ledger.send_of(partition, &BatchInfo::of(&batch.header));
     let records = ledger.transactions.has_named_records().then(|| batch.records());
     let named = records.into_iter().flatten().map_while(Result::ok).filter_map(move |record| {
         let name = RecordName::of(record.value.as_deref());
@@ -129,5 +129,5 @@ fn sends_in<'a>(
     // If the scenario names a record by its value, find the record's `send()` call by that value. The offset is
     // unreliable: a delayed record may be written at an offset that was acknowledged for another record.
     let is_nameless = |send: &&Send| !matches!(send.record, RecordName::Own(_));
-    told.into_iter().filter(is_nameless).chain(named)
+    of_batch.into_iter().filter(is_nameless).chain(named)
 }

@@ -17,8 +17,8 @@
 //! at different times.
 
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, first_disagreement};
 use crate::observers::checkers::memory::contents::{Entry, Held, Marker, key_name};
-use crate::observers::checkers::memory::history::{CommittedLog, Seen, first_disagreement};
 use crate::observers::checkers::memory::log_life::{LogLife, first_at};
 use bytes::Bytes;
 use kafka::broker::view::Role;
@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) fn exception(committed_log: &CommittedLog) ->
 /// Compares the current leader with each of its in-sync followers. Returns whether any follower was compared.
 pub(in crate::observers::checkers) fn check(
     committed_log: &CommittedLog,
-    life: &LogLife,
+    cleanup: &LogLife,
     open_transaction: OpenTransaction<'_>,
     context: &mut Context<'_>,
 ) -> bool {
@@ -82,9 +82,9 @@ pub(in crate::observers::checkers) fn check(
         if first_disagreement(&leader.batches, &follower.batches, start, end).is_some() {
             continue;
         }
-        let replica = |seen| Replica::of(seen, life, start, end);
+        let replica = |seen| Replica::of(seen, cleanup, start, end);
         let (Some(one), Some(other)) = (replica(leader), replica(follower)) else { continue };
-        let pair = Pair { committed_log, life, start, end, open_transaction };
+        let pair = Pair { committed_log, cleanup, start, end, open_transaction };
         let differ = pair.compare_transactions(&one, &other, context)
             | pair.compare_transactions(&other, &one, context);
         if !differ {
@@ -102,8 +102,11 @@ struct Replica<'a> {
 }
 
 impl<'a> Replica<'a> {
-    fn of(seen: &'a Seen, life: &'a LogLife, start: Offset, end: Offset) -> Option<Replica<'a>> {
-        Some(Replica { seen, log: life.contents_of(&life.stored.get(&seen.node)?.batches, start, end)? })
+    fn of(seen: &'a Seen, cleanup: &'a LogLife, start: Offset, end: Offset) -> Option<Replica<'a>> {
+        Some(Replica {
+            seen,
+            log: cleanup.contents_of(&cleanup.stored.get(&seen.node)?.batches, start, end)?,
+        })
     }
 
     /// Returns the latest value of each key in this replica's log, considering only offsets from `start` on. A key
@@ -120,7 +123,7 @@ impl<'a> Replica<'a> {
 /// The state needed to compare two replicas of a partition in the offset range `start..end`.
 struct Pair<'a> {
     committed_log: &'a CommittedLog,
-    life: &'a LogLife,
+    cleanup: &'a LogLife,
     start: Offset,
     end: Offset,
     open_transaction: OpenTransaction<'a>,
@@ -198,7 +201,7 @@ impl Pair<'_> {
     fn markers(&self, seen: &Seen) -> BTreeMap<(i64, Offset), Marker> {
         let markers = seen.batches.iter().filter(|batch| batch.is_control && batch.last_offset < self.end);
         let known = markers.filter_map(|batch| {
-            let content = self.life.contents.get(batch)?;
+            let content = self.cleanup.contents.get(batch)?;
             Some(((content.producer, batch.base_offset), content.marker?))
         });
         known.collect()
@@ -210,10 +213,13 @@ impl Pair<'_> {
         // watermark. The final value of such a key is not known yet.
         let is_open = |held: &&Held<'_>| held.is_in_transaction() && held.ended_by.is_none();
         let open = one.log.iter().chain(&other.log).filter(is_open).map(|held| held.content);
-        let earlier =
-            self.life.contents.range(..first_at(self.end)).filter(|(batch, _)| batch.last_offset >= self.end);
+        let earlier = self
+            .cleanup
+            .contents
+            .range(..first_at(self.end))
+            .filter(|(batch, _)| batch.last_offset >= self.end);
         let later =
-            earlier.chain(self.life.contents.range(first_at(self.end)..)).map(|(_, content)| &**content);
+            earlier.chain(self.cleanup.contents.range(first_at(self.end)..)).map(|(_, content)| &**content);
         let unsettled: BTreeSet<&Bytes> = open
             .chain(later)
             .flat_map(|content| &content.records)
@@ -227,7 +233,7 @@ impl Pair<'_> {
                     continue;
                 }
                 let (key_text, offset) = (key_name(key), entry.offset);
-                let mut tombstones = self.life.expired_tombstones.get(*key).into_iter().flatten();
+                let mut tombstones = self.cleanup.expired_tombstones.get(*key).into_iter().flatten();
                 let (form, how_replicas_differ) =
                     match (theirs, tombstones.find(|tombstone| **tombstone > offset)) {
                         (None, Some(tombstone)) => (

@@ -14,8 +14,8 @@
 
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::clocks::Clock;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::contents::{Content, Entry, Held, key_name};
-use crate::observers::checkers::memory::history::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::log_life::{AtRisk, LogLife, Removal, RemovalCause};
 use bytes::Bytes;
 use kafka::era::Release;
@@ -64,17 +64,17 @@ pub(in crate::observers::checkers) struct Outcome {
 }
 
 impl Outcome {
-    /// Adds the records that this compaction removed to the partition's compaction history (`life`). The simulator uses
-    /// that history later to explain why a record is missing from the log.
-    pub fn store(self, life: &mut LogLife) {
+    /// Adds the records that this compaction removed to the partition's compaction history (`cleanup`). The simulator
+    /// uses that history later to explain why a record is missing from the log.
+    pub fn store(self, cleanup: &mut LogLife) {
         for (record, removal) in self.removed {
-            life.compacted.entry(record).or_insert(removal);
+            cleanup.compacted.entry(record).or_insert(removal);
         }
         for (key, offset) in self.expired_tombstones {
-            let offsets = life.expired_tombstones.entry(key).or_default();
+            let offsets = cleanup.expired_tombstones.entry(key).or_default();
             offsets.extend(Some(offset).filter(|offset| !offsets.contains(offset)));
         }
-        life.at_risk.extend(self.at_risk);
+        cleanup.at_risk.extend(self.at_risk);
     }
 }
 
@@ -82,10 +82,11 @@ impl Outcome {
 pub(in crate::observers::checkers) fn on_cleaning(
     cleaning: &Cleaning<'_>,
     committed_log: &CommittedLog,
-    life: &LogLife,
+    cleanup: &LogLife,
     context: &mut Context<'_>,
 ) -> Option<Outcome> {
-    let (seen, stored) = (committed_log.replica(cleaning.node)?, &life.stored.get(&cleaning.node)?.batches);
+    let (seen, stored) =
+        (committed_log.replica(cleaning.node)?, &cleanup.stored.get(&cleaning.node)?.batches);
     // Check a log with transactional batches even if compaction changed no batch, because the log cleaner still writes
     // a new transaction index.
     let is_unchanged = cleaning.before.iter().all(|batch| find(stored, batch.base_offset) == Some(batch));
@@ -96,14 +97,14 @@ pub(in crate::observers::checkers) fn on_cleaning(
     // Their records may be the reason why the log cleaner removed earlier records with the same keys. This happens when
     // a broker loses batches in the same restart in which it finishes swapping in the compacted segments.
     let lost_end = cleaning.before.iter().filter(|batch| batch.last_offset >= seen.end);
-    let known_end = lost_end.take_while(|batch| life.contents.contains_key(batch)).last();
-    let before = life.contents_of(
+    let known_end = lost_end.take_while(|batch| cleanup.contents.contains_key(batch)).last();
+    let before = cleanup.contents_of(
         cleaning.before,
         seen.start,
         known_end.map_or(seen.end, |batch| batch.last_offset + 1),
     )?;
-    let after = life.contents_of(stored, seen.start, seen.end)?;
-    let mut check = Check::new(cleaning, &before, &after, committed_log, life);
+    let after = cleanup.contents_of(stored, seen.start, seen.end)?;
+    let mut check = Check::new(cleaning, &before, &after, committed_log, cleanup);
     // Skip the batches that the replica has since truncated or lost, because other checkers cover those. Such batches
     // are missing from `seen.batches`, which is the replica's log as it would be without compaction.
     for held in
@@ -127,7 +128,7 @@ pub(in crate::observers::checkers) fn on_cleaning(
 struct Check<'a> {
     cleaning: &'a Cleaning<'a>,
     committed_log: &'a CommittedLog,
-    life: &'a LogLife,
+    cleanup: &'a LogLife,
     after: &'a [Held<'a>],
     /// For each key, the offsets and batches of its records before the compaction. Aborted records are left out.
     occurrences: BTreeMap<&'a Bytes, Vec<(Offset, BatchInfo)>>,
@@ -146,7 +147,7 @@ impl<'a> Check<'a> {
         before: &'a [Held<'a>],
         after: &'a [Held<'a>],
         committed_log: &'a CommittedLog,
-        life: &'a LogLife,
+        cleanup: &'a LogLife,
     ) -> Check<'a> {
         let (mut occurrences, mut first_values) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for held in before {
@@ -157,13 +158,13 @@ impl<'a> Check<'a> {
         for (key, entry) in after.iter().flat_map(Held::keyed).filter(|(_, entry)| !entry.is_tombstone) {
             first_values.entry(key).or_insert(entry.offset);
         }
-        let first_unread = life.stored[&cleaning.node].active_base;
+        let first_unread = cleanup.stored[&cleaning.node].active_base;
         let open = before.iter().filter(|held| held.is_in_transaction() && held.ended_by.is_none());
         let open = open.map(|held| held.original).collect();
         Check {
             cleaning,
             committed_log,
-            life,
+            cleanup,
             after,
             occurrences,
             first_values,
@@ -216,7 +217,7 @@ impl<'a> Check<'a> {
         // Check that each record left in the compacted batch was in the batch as first written. A comparison with the
         // batch just before this compaction would be wrong. A power failure can undo an earlier compaction and bring
         // removed records back.
-        let Some(original) = self.life.contents.get(&held.original) else { return };
+        let Some(original) = self.cleanup.contents.get(&held.original) else { return };
         let mut records = original.records.iter();
         if let Some(changed) = remains.records.iter().find(|entry| !records.any(|old| old == *entry)) {
             self.report(changed.offset, "changed the offset, the order or the contents of a record", context);
@@ -330,17 +331,17 @@ fn was_committed(batch: &BatchInfo, committed_log: &CommittedLog) -> bool {
 /// record.
 pub(in crate::observers::checkers) fn on_truncation(
     committed_log: &CommittedLog,
-    life: &mut LogLife,
+    cleanup: &mut LogLife,
     context: &mut Context<'_>,
 ) {
-    for risk in std::mem::take(&mut life.at_risk) {
+    for risk in std::mem::take(&mut cleanup.at_risk) {
         let AtRisk { node, removed: (offset, batch), later: (later_offset, later), .. } = risk;
         let Some(seen) = committed_log.replica(node).filter(|_| !was_committed(&later, committed_log)) else {
             continue;
         };
         let holds = |batch: &BatchInfo| find(&seen.batches, batch.base_offset) == Some(batch);
         if holds(&later) {
-            life.at_risk.push(risk);
+            cleanup.at_risk.push(risk);
         } else if holds(&batch)
             && batch.last_offset >= committed_log.deleted
             && was_committed(&batch, committed_log)
@@ -348,9 +349,9 @@ pub(in crate::observers::checkers) fn on_truncation(
             // The log cleaner removed a key's committed value. That is not a violation if another committed record has
             // since replaced the value. The replica must fetch that record before it rejoins the ISR.
             if let Some(successor) =
-                life.successor((offset, &batch), committed_log.committed.iter().map(|old| old.batch))
+                cleanup.successor((offset, &batch), committed_log.committed.iter().map(|old| old.batch))
             {
-                if let Some(removal) = life.compacted.get_mut(&(offset, batch.crc)) {
+                if let Some(removal) = cleanup.compacted.get_mut(&(offset, batch.crc)) {
                     removal.cause = RemovalCause::ReplacedBy(successor);
                 }
                 continue;
@@ -363,7 +364,7 @@ pub(in crate::observers::checkers) fn on_truncation(
                 key_name(&risk.key)
             );
             context.find(&INFO, committed_log, offset, || vec![line]);
-            if let Some(removal) = life.compacted.get_mut(&(offset, batch.crc)) {
+            if let Some(removal) = cleanup.compacted.get_mut(&(offset, batch.crc)) {
                 removal.cause = RemovalCause::LatestValue;
             }
         }

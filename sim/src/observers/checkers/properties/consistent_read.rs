@@ -1,7 +1,8 @@
 //! `consistent-read`: a record that a consumer has read stays in the log.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Committed, CommittedLog, History};
+use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
+use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
 
@@ -57,10 +58,7 @@ pub(in crate::observers::checkers) fn on_leader_without(
 }
 
 fn report(lost: &Committed, committed_log: &CommittedLog, context: &mut Context<'_>) {
-    let name = match context.ledger.send_of(committed_log.partition, &lost.batch) {
-        Some(_) => context.ledger.name(committed_log.partition, &lost.batch),
-        None => "the record".to_owned(),
-    };
+    let name = context.ledger.name_beside_offset(committed_log.partition, &lost.batch);
     let (partition, offset) = (committed_log.partition, lost.batch.base_offset);
     context.find(&INFO, committed_log, offset, || {
         vec![format!(

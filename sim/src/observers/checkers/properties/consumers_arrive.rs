@@ -1,10 +1,10 @@
 //! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
 
-use super::excuse::knows_nobody;
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::deletion::writes_to_deleted_topic;
+use crate::observers::checkers::excuse::knows_nobody;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use kafka::consumer::member::Member;

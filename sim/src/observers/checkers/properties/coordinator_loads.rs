@@ -24,7 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// Checks that a new group coordinator has loaded every committed offset in its log. Does nothing unless this replica's
 /// broker has just become the coordinator.
-pub(in crate::observers::checkers) fn on_mark(
+pub(in crate::observers::checkers) fn on_replica_changed(
     node: NodeId,
     partition: TopicPartition,
     groups: &GroupsSeen,
@@ -62,11 +62,11 @@ pub(in crate::observers::checkers) fn on_mark(
                 "{broker_name} has become the coordinator of group {name}, but has not loaded the group's committed \
                  offset {offset} for partition {consumed_partition}."
             );
-            let told = format!(
+            let explanation = format!(
                 "The offset commit is in the coordinator's log, at offset {log_offset} of {partition}.",
                 log_offset = stored.appended_at
             );
-            context.find(&INFO, committed_log, stored.appended_at, || vec![line, told]);
+            context.find(&INFO, committed_log, stored.appended_at, || vec![line, explanation]);
         }
     }
 }

@@ -5,17 +5,19 @@
 //! visible if a consumer received it, or if it is below the current leader's high watermark at the end of the run.
 //!
 //! A broker of any Kafka release returns a definite error only before it appends the record. So no simulated release,
-//! and no mix of behaviours from different releases, violates this property. The unit tests therefore test the checker
-//! on logs that they build by hand.
+//! and no mix of rules from different releases, violates this property. The unit tests therefore test the checker on
+//! logs that they build by hand.
 //!
 //! The checker recognizes a `send()` call by the value of its first record, which the scenario specifies. Records that
 //! a workload generates have no specified value, so they are not checked. Neither are records that the application sent
 //! again.
 
-use super::ledger::{Ledger, Outcome};
-use super::{Context, PropertyInfo, PropertyKind, audit::Audit};
+use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::record_name::RecordName;
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::audit::Audit;
+use crate::observers::checkers::ledger::{Ledger, Outcome};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -97,7 +99,7 @@ pub(in crate::observers::checkers) fn is_refused(
 /// Checks at the end of the run that no leader has committed a record whose `send()` definitely failed. A definite
 /// failure guarantees that nothing was written.
 pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
-    for (record, send) in audit.records.each().zip(context.ledger.sends()) {
+    for (record, send) in audit.records.all().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
         let Some(committed_log) = history.get(record.partition) else { continue };
         let visible = committed_log.current_leader().is_some_and(|index| {

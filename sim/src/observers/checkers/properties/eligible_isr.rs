@@ -8,7 +8,7 @@
 //! has restarted since its fetch. The broker epochs of KIP-903 are checked only in KRaft mode.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, StateChange};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, StateChange};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
 

@@ -3,7 +3,8 @@
 //! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
+use crate::observers::checkers::memory::history::History;
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -37,7 +38,7 @@ fn committed_end(committed_log: &CommittedLog) -> Offset {
 /// The last end offset that each client received for each partition, and the broker that returned it.
 #[derive(Clone, Default, Debug)]
 pub(in crate::observers::checkers) struct EndOffsetMonotone {
-    told: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
+    returned: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
 }
 
 impl EndOffsetMonotone {
@@ -47,12 +48,12 @@ impl EndOffsetMonotone {
         node: NodeId,
         partition: TopicPartition,
     ) -> Option<Offset> {
-        self.told.get(&(node, partition)).map(|(offset, _)| *offset)
+        self.returned.get(&(node, partition)).map(|(offset, _)| *offset)
     }
 
     /// Forgets a deleted partition, because the offsets of a new topic with the same name start at 0.
     pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        Arc::make_mut(&mut self.told).retain(|(_, of), _| *of != partition);
+        Arc::make_mut(&mut self.returned).retain(|(_, of), _| *of != partition);
     }
 
     #[inline]
@@ -64,7 +65,7 @@ impl EndOffsetMonotone {
         context: &mut Context<'_>,
     ) {
         let Delivery::EndOffset { partition, offset, broker } = delivery else { return };
-        let before = Arc::make_mut(&mut self.told).insert((node, *partition), (*offset, *broker));
+        let before = Arc::make_mut(&mut self.returned).insert((node, *partition), (*offset, *broker));
         check(node, *partition, (*offset, *broker), before, history, context);
     }
 }
@@ -99,7 +100,8 @@ pub(in crate::observers::checkers) fn check(
             )]
         });
     }
-    let (Some((earlier_offset, teller)), Some(committed_log)) = (before, history.get(partition)) else {
+    let (Some((earlier_offset, earlier_broker)), Some(committed_log)) = (before, history.get(partition))
+    else {
         return;
     };
     if offset >= earlier_offset
@@ -118,7 +120,7 @@ pub(in crate::observers::checkers) fn check(
         context.nodes.broker_node(broker).map_or("a broker", |node| context.nodes.name(node)).to_owned()
     };
     let (client, first_broker, second_broker) =
-        (context.nodes.name(node).to_owned(), name(teller), name(broker));
+        (context.nodes.name(node).to_owned(), name(earlier_broker), name(broker));
     context.find(&INFO, committed_log, offset, || {
             vec![format!(
                 "{partition}: {client} received end offset {earlier_offset} from {first_broker}, and then the lower \

@@ -2,7 +2,8 @@
 //! offset.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, Offset};

@@ -11,7 +11,8 @@
 
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;

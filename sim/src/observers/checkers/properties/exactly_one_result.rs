@@ -11,8 +11,9 @@
 use super::whole_transaction::has_lost_anything;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::Nodes;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{Decided, Input, Written};
 use bytes::Bytes;
 use kafka::era::Release;
@@ -76,7 +77,7 @@ pub(in crate::observers::checkers) fn finish(
                         && history
                             .lives
                             .get(committed_log.partition)
-                            .is_none_or(|life| life.cleaned.is_empty())
+                            .is_none_or(|cleanup| cleanup.cleaned.is_empty())
                 },
             )
         {

@@ -3,9 +3,10 @@
 //! From Kafka 2.7 to 3.0, a leader did not advance its high watermark after its ISR shrank (KAFKA-13091). Producers
 //! then timed out on records that every remaining ISR member had.
 
-use super::excuse::is_below_minimum;
 use super::{Context, PropertyInfo, PropertyKind, min_isr_high_watermark};
-use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use crate::observers::checkers::excuse::is_below_minimum;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::Offset;

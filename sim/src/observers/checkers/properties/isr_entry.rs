@@ -8,7 +8,8 @@
 //! lost since its last fetch.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::ReplicaView;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};

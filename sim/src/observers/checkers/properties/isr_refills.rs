@@ -6,9 +6,10 @@
 //! - KAFKA-10706, in Kafka 2.0.1 to 2.6.0.
 //! - KAFKA-12686, in Kafka 2.7 and 2.8.
 
-use super::excuse::excuse;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::excuse::excuse;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::ids::Offset;
 

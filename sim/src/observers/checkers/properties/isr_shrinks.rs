@@ -10,7 +10,8 @@
 //! leader whose clock was changed is not checked.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
@@ -37,7 +38,7 @@ pub struct Behind {
     leader: NodeId,
     member: BrokerId,
     /// The incarnation number of the leader's broker process. The number changes when the broker restarts.
-    life: u32,
+    incarnation: u32,
     epoch: LeaderEpoch,
     /// The leader's log end offset at the time `since`. The follower must reach this offset to stay in the ISR.
     end: Offset,
@@ -62,17 +63,19 @@ pub(in crate::observers::checkers) fn on_change(
     }
     let leader = change.node;
     let Some(broker) = context.nodes.broker(leader) else { return };
-    let Some((looked, most)) = broker.lag_check(committed_log.partition) else {
+    let Some((checked_at, most)) = broker.lag_check(committed_log.partition) else {
         return committed_log.behind.retain(|behind| behind.leader != leader);
     };
-    let (life, epoch, end) = (context.nodes.slot(leader).life, view.leader_epoch, view.log.end_offset());
+    let (incarnation, epoch, end) =
+        (context.nodes.slot(leader).life, view.leader_epoch, view.log.end_offset());
     committed_log.behind.retain(|behind| {
         behind.leader != leader
-            || (behind.life, behind.epoch) == (life, epoch) && view.isr.contains(&behind.member)
+            || (behind.incarnation, behind.epoch) == (incarnation, epoch) && view.isr.contains(&behind.member)
     });
     for remote in view.followers.iter().filter(|remote| view.isr.contains(&remote.broker)) {
         let reached = remote.log_end >= end;
-        let now = Behind { leader, member: remote.broker, life, epoch, end, since: context.at, reached };
+        let now =
+            Behind { leader, member: remote.broker, incarnation, epoch, end, since: context.at, reached };
         let known = committed_log
             .behind
             .iter()
@@ -85,9 +88,9 @@ pub(in crate::observers::checkers) fn on_change(
             {
                 committed_log.behind[index] = now;
             }
-            Some(index) if looked > committed_log.behind[index].since + allowed(most) => {
+            Some(index) if checked_at > committed_log.behind[index].since + allowed(most) => {
                 let since = std::mem::replace(&mut committed_log.behind[index], now).since;
-                report(remote.broker, leader, (since, looked), committed_log, context);
+                report(remote.broker, leader, (since, checked_at), committed_log, context);
             }
             Some(_) => {}
         }
@@ -103,7 +106,7 @@ pub(in crate::observers::checkers) fn allowed(most: Micros) -> Micros {
 fn report(
     member: BrokerId,
     leader: NodeId,
-    (since, looked): (Time, Time),
+    (since, checked_at): (Time, Time),
     committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
@@ -117,7 +120,7 @@ fn report(
              follower in the ISR.",
             partition = committed_log.partition,
             lagging_since = since.millis(),
-            check_time = looked.millis()
+            check_time = checked_at.millis()
         )]
     });
 }

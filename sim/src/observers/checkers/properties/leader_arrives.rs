@@ -1,7 +1,7 @@
 //! `leader-arrives`: once the cluster is stable, every partition has an elected leader that acts as leader.
 
-use super::excuse::excuse;
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::excuse::excuse;
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};

@@ -5,7 +5,8 @@
 //! from its own list of committed records, so that each loss is reported only once.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, Committed, CommittedLog};
+use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {

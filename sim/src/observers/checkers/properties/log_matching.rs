@@ -1,7 +1,8 @@
 //! `log-matching`: any two replicas hold the same records at every offset below both their high watermarks.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog, first_disagreement};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, first_disagreement};
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 
@@ -80,12 +81,12 @@ fn report(
     pair: (NodeId, NodeId),
     offset: Offset,
     nodes: &crate::base::nodes::Nodes,
-    ledger: &super::ledger::Ledger,
+    ledger: &crate::observers::checkers::ledger::Ledger,
 ) -> Vec<String> {
     let batch_of = |node| {
         committed_log
             .replica(node)
-            .and_then(|seen| crate::observers::checkers::memory::history::find(&seen.batches, offset))
+            .and_then(|seen| crate::observers::checkers::memory::committed_log::find(&seen.batches, offset))
     };
     let name_of = |node| batch_of(node).map(|batch| ledger.name(committed_log.partition, batch));
     // A producer's retry has the same records, so only the leader epoch distinguishes the two batches.

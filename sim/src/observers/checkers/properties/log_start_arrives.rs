@@ -3,9 +3,10 @@
 //!
 //! A follower receives its leader's log start offset in every fetch response (KIP-107).
 
-use super::excuse::excuse;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History, Seen};
+use crate::observers::checkers::excuse::excuse;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -27,7 +28,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         // Do not report a follower whose log start offset is behind the leader's only because of retention. Each
         // replica applies retention by itself, and the leader may have done so just before the end of the run.
         let by_retention =
-            history.lives.get(partition).is_some_and(|life| life.retained_from >= leader.start);
+            history.lives.get(partition).is_some_and(|cleanup| cleanup.retained_from >= leader.start);
         if by_retention || excuse(committed_log, context.nodes).is_some() {
             continue;
         }

@@ -3,7 +3,8 @@
 //! Up to 3.6 it did advance, so a record whose send had an unknown outcome could be read and then lost (KAFKA-15583).
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::Role;
 use kafka::era::Release;
 

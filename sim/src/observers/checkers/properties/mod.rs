@@ -63,7 +63,7 @@ pub(in crate::observers::checkers) mod unfenced_isr;
 pub(in crate::observers::checkers) mod weak_isr;
 pub(in crate::observers::checkers) mod whole_transaction;
 
-use super::*;
+use super::{Context, PropertyIndex, PropertyInfo, PropertyKind};
 
 pub(crate) use exactly_once_append::has_size_and_time_of;
 pub(crate) use no_silent_gap::KEPT_POSITION;

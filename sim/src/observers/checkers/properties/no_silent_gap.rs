@@ -21,9 +21,11 @@
 //! has removed. No gaps are reported for `read_committed` consumers, which skip aborted records on purpose. The
 //! `whole-transaction` property checks that no aborted record belongs to a committed transaction.
 
-use super::{Context, Handed, PropertyInfo, PropertyKind};
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::facts::Handed;
 use crate::base::nodes::{Nodes, Process};
-use crate::observers::checkers::memory::history::{CommittedLog, Declared, History, Read};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, Read};
+use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::memory::logical_log::FORGET_AT_ONCE;
 use crate::observers::checkers::memory::shared_list::SharedList;
@@ -189,9 +191,9 @@ impl Reader {
         position: Offset,
         batches: &[RecordBatch],
         committed_log: &CommittedLog,
-        life: Option<&LogLife>,
+        cleanup: Option<&LogLife>,
     ) -> Option<Offset> {
-        if life.is_some() {
+        if cleanup.is_some() {
             self.forget_below(committed_log.deleted);
         }
         if from < self.position {
@@ -209,7 +211,7 @@ impl Reader {
                 continue;
             }
             if base_offset > next && gap.is_none() {
-                gap = life.map_or(Some(next), |life| life.first_not_cleaned(next, base_offset));
+                gap = cleanup.map_or(Some(next), |cleanup| cleanup.first_not_cleaned(next, base_offset));
             }
             next = last_offset + 1;
             // Store each batch only once. A poll may return the rest of a batch whose first records an earlier poll
@@ -224,7 +226,7 @@ impl Reader {
         }
         self.position = position;
         gap.filter(|gap| *gap >= committed_log.deleted)
-            .or_else(|| self.skipped_of_new_history(from, batches, committed_log, life))
+            .or_else(|| self.skipped_of_new_history(from, batches, committed_log, cleanup))
     }
 
     /// Saves memory by dropping old entries from the list of batches that the consumer received. Only batches below
@@ -250,7 +252,7 @@ impl Reader {
         from: Offset,
         batches: &[RecordBatch],
         committed_log: &CommittedLog,
-        life: Option<&LogLife>,
+        cleanup: Option<&LogLife>,
     ) -> Option<Offset> {
         let epoch = batches.last()?.header.partition_leader_epoch;
         let now = (committed_log.rewrites, epoch);
@@ -269,7 +271,7 @@ impl Reader {
         let below = if lost { committed_log.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
             let batch = &committed_log.committed.get(index).expect("the index is below the length").batch;
-            let is_cleaned = life.is_some_and(|life| life.cleaned.contains_key(batch));
+            let is_cleaned = cleanup.is_some_and(|cleanup| cleanup.cleaned.contains_key(batch));
             if batch.base_offset >= begin && (is_cleaned || self.is_left_out(batch)) {
                 continue;
             }
@@ -355,7 +357,7 @@ fn report(
         Some(committed) => {
             format!(
                 "{record} (offset {skipped_offset})",
-                record = context.ledger.name(partition, &committed.batch)
+                record = context.ledger.name_beside_offset(partition, &committed.batch)
             )
         }
         None => format!("the record at offset {skipped_offset}"),

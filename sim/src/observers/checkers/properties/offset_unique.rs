@@ -1,8 +1,9 @@
 //! `offset-unique`: every consumer that reads an offset receives the same record.
 
-use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History, Read, find};
+use crate::observers::checkers::ledger::Outcome;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Read, find};
+use crate::observers::checkers::memory::history::History;
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};

@@ -9,7 +9,8 @@
 //! a partition leader writes its ISR, neither the leader epoch nor the controller epoch changes.
 
 use super::{Context, PropertyInfo, PropertyKind, own_orders};
-use crate::observers::checkers::memory::history::{CommittedLog, History, StateChange};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, StateChange};
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::ids::{ControllerEpoch, NodeId};
 use std::sync::Arc;
@@ -48,7 +49,7 @@ pub(in crate::observers::checkers) fn on_state(
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 struct AcceptedRequest {
     /// The incarnation number of the broker process that accepted the controller's request. It grows with each restart.
-    life: u32,
+    incarnation: u32,
     /// The number of controller requests that the broker has applied.
     count: u64,
     /// The controller epoch of the last controller request that the broker accepted.
@@ -66,8 +67,8 @@ impl AcceptedRequests {
         for (index, slot) in context.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);
             let Some(broker) = context.nodes.broker(node) else { continue };
-            let (life, count) = (slot.life, broker.carried_out().count);
-            let now = AcceptedRequest { life, count, to: broker.obeyed_controller() };
+            let (incarnation, count) = (slot.life, broker.carried_out().count);
+            let now = AcceptedRequest { incarnation, count, to: broker.obeyed_controller() };
             if self.0.get(index) == Some(&now) {
                 continue;
             }
@@ -81,7 +82,7 @@ impl AcceptedRequests {
             if count > 0 {
                 own_orders::on_order(node, broker, committed_log, context);
             }
-            if before.life == now.life && now.to < before.to {
+            if before.incarnation == now.incarnation && now.to < before.to {
                 let broker_name = context.nodes.name(node).to_owned();
                 context.find(&INFO, committed_log, committed_log.committed_end(), || {
                     vec![format!(

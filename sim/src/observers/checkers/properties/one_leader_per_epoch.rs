@@ -1,7 +1,8 @@
 //! `one-leader-per-epoch`: at most one broker ever appends as leader of one partition in one epoch.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::Role;
 use kafka::era::Release;
 

@@ -5,7 +5,7 @@
 //! for (KIP-380).
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::CommittedLog;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use kafka::broker::Broker;
 use kafka::broker::control::CarriedOut;
 use kafka::era::Release;

@@ -6,7 +6,8 @@
 //! same too.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog, Link, Log};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Link, Log};
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;

@@ -3,9 +3,10 @@
 //! The checker uses the acknowledgements: of two acknowledged records, the one that was sent first must have the lower
 //! offset.
 
-use super::ledger::Ledger;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History, Log, find};
+use crate::observers::checkers::ledger::Ledger;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
+use crate::observers::checkers::memory::history::History;
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
@@ -107,14 +108,14 @@ fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
             break;
         }
     }
-    let mut last_settled: BTreeMap<NodeId, SendId> = BTreeMap::new();
+    let mut last_completed: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for (producer, send, _) in committed_log.sent.iter() {
         if first_open.get(producer).is_none_or(|open| send < open) {
-            last_settled.insert(*producer, *send);
+            last_completed.insert(*producer, *send);
         }
     }
     let is_of_use = |(producer, send, _): &&(NodeId, SendId, Offset)| {
-        last_settled.get(producer).is_none_or(|settled| send >= settled)
+        last_completed.get(producer).is_none_or(|completed| send >= completed)
     };
     committed_log.sent = committed_log.sent.iter().filter(is_of_use).copied().collect();
 }

@@ -4,7 +4,8 @@
 //! Together they contain the controller's ISR, so every candidate for leader has every committed record.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::ReplicaView;
 use kafka::era::Release;
 

@@ -8,8 +8,10 @@
 //! It is enough that the reason held at some time since the consumer last received records. A position that the
 //! application set is not checked until the consumer has read from it.
 
-use super::{Context, Handed, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog, History, Seen, find};
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::facts::Handed;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
+use crate::observers::checkers::memory::history::{Change, History};
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;

@@ -9,7 +9,8 @@
 //! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog, Seen};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;

@@ -1,6 +1,6 @@
 //! `retention-allows`: retention deletes only committed records that the topic's settings allow it to delete.
 //!
-//! The checker looks at each deleted batch, not at the segments' metadata. It compares the batch's age, by the deleting
+//! The checker checks each deleted batch, not at the segments' metadata. It compares the batch's age, by the deleting
 //! broker's clock, with `retention.ms`. It compares the size of the log after the batch with `retention.bytes`.
 //!
 //! Up to Kafka 0.11.0.0, retention can also delete records at or above the high watermark (KAFKA-5634).

@@ -1,11 +1,12 @@
 //! `sends-are-answered`: once the cluster is stable, every `send()` call has been acknowledged or has failed.
 
-use super::excuse::{is_below_minimum, knows_nobody};
-use super::ledger::Outcome;
 use super::stable_offset_arrives::coordinators_can_write;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::Status;
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::excuse::{is_below_minimum, knows_nobody};
+use crate::observers::checkers::ledger::Outcome;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::Offset;

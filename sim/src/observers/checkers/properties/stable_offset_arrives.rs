@@ -3,10 +3,11 @@
 //! A hanging transaction is one that no coordinator knows of, because one of its records arrived late or its marker was
 //! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
 
-use super::excuse::is_below_minimum;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Status};
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::excuse::is_below_minimum;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
 use kafka::ids::Offset;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;

@@ -4,7 +4,8 @@
 //! start offset. A separate property, `retention-allows`, checks that retention was allowed to delete the records.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{Change, CommittedLog};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
 use kafka::ids::Offset;
 

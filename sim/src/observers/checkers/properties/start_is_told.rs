@@ -6,7 +6,8 @@
 
 use super::end_offset_monotone::EndOffsetMonotone;
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};

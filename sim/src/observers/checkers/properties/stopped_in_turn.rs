@@ -8,7 +8,7 @@
 //! The deletion is a violation if the replica's own leader epoch is newer.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::CommittedLog;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId};
 

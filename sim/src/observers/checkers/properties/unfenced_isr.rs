@@ -38,7 +38,7 @@ pub(in crate::observers::checkers) struct UnfencedIsr {
     /// find the partitions that have changed since then.
     states_version: u64,
     /// The version that the set of unfenced brokers had at the last check. If the version has changed, the next check
-    /// looks at the ISRs of all partitions.
+    /// reads the ISRs of all partitions.
     unfenced_version: u64,
     violations: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
 }

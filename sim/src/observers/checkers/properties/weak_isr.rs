@@ -2,9 +2,10 @@
 //! in question is that broker's own view of the ISR.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::history::{
-    Change, CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike,
+use crate::observers::checkers::memory::committed_log::{
+    CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike,
 };
+use crate::observers::checkers::memory::history::Change;
 use kafka::broker::view::Role;
 use kafka::era::Release;
 use kafka::ids::Offset;

@@ -10,12 +10,13 @@
 //! that partition. Offsets may be missing if their topic was deleted or `offsets.retention.minutes` has passed, because
 //! the group coordinator then removes them.
 
-use super::audit::{Audit, Fate};
-use super::consumed::Consumed;
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::audit::{Audit, RecordFate};
+use crate::observers::checkers::consumed::Consumed;
 use crate::observers::checkers::memory::clocks::Clocks;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
-use crate::observers::checkers::memory::history::{CommittedLog, History};
+use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{End, Transaction};
 use kafka::era::Release;
 use kafka::group::metadata::Group;
@@ -49,8 +50,8 @@ pub(in crate::observers::checkers) fn finish(
     if !context.ledger.transactions.are_possible() {
         return;
     }
-    for record in audit.records.each() {
-        let Fate::Torn(marker) = record.fate else { continue };
+    for record in audit.records.all() {
+        let RecordFate::Torn(marker) = record.fate else { continue };
         let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
             continue;
         };

@@ -33,10 +33,10 @@ fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
     );
 
     let reset = Delivery::PositionReset { partition, from: Some(Offset(1)), to: Offset(2) };
-    let mut told = small();
-    told.deliver(5, &polled(0, "a0", 4));
-    told.deliver(5, &reset);
-    assert_eq!(told.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
+    let mut with_reset = small();
+    with_reset.deliver(5, &polled(0, "a0", 4));
+    with_reset.deliver(5, &reset);
+    assert_eq!(with_reset.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
     let mut seeks = small();
     seeks.deliver(5, &polled(0, "a0", 4));
     seeks.gaps.on_handed(NodeId(5), &Handed::Position(partition));

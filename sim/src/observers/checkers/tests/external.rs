@@ -224,7 +224,7 @@ impl Wire {
         self.ask(Request::ListOffsets(ListOffsetsRequest { isolation, replica: BrokerId::NONE, partitions }))
     }
 
-    fn tell_end_offset(&mut self, call: u64, offset: i64) {
+    fn return_end_offset(&mut self, call: u64, offset: i64) {
         let listed = ListedOffset { offset: Offset(offset), timestamp: Timestamp::NONE, leader_epoch: None };
         self.answer(
             call,
@@ -334,7 +334,7 @@ fn a_truncated_batch_is_lost_and_only_acks_1_allows_that() {
         wire.write(&batch("d"));
         wire.ack(call, 1);
         let audit = wire.audit();
-        let lost: Vec<_> = audit.lost().map(|(record, by)| (&*record.name, record.count, by)).collect();
+        let lost: Vec<_> = audit.losses().map(|(record, by)| (&*record.name, record.count, by)).collect();
         assert_eq!((lost, wire.violated().as_slice()), (vec![("#1", 2, allowed_by)], violated));
         let send = wire.checks.ledger.sends().last().expect("three batches were acknowledged");
         assert_eq!(wire.checks.record_id_in(send.id, 1), Some("c"));
@@ -425,13 +425,13 @@ fn an_end_offset_is_compared_with_those_received_before_the_request() {
     let mut wire = Wire::new();
     wire.write(&batch("a b"));
     let [slow, fast] = [(); 2].map(|()| wire.ask_end_offset(IsolationLevel::ReadUncommitted));
-    wire.tell_end_offset(fast, 2);
-    wire.tell_end_offset(slow, 1);
+    wire.return_end_offset(fast, 2);
+    wire.return_end_offset(slow, 1);
     let stable = wire.ask_end_offset(IsolationLevel::ReadCommitted);
-    wire.tell_end_offset(stable, 0);
+    wire.return_end_offset(stable, 0);
     assert_eq!(wire.violated(), NOTHING);
     let later = wire.ask_end_offset(IsolationLevel::ReadUncommitted);
-    wire.tell_end_offset(later, 0);
+    wire.return_end_offset(later, 0);
     assert_eq!(wire.violated(), ["end-offset-monotone"]);
 }
 
@@ -566,7 +566,7 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
     assert_eq!((wire.checks.ledger.sends().count(), wire.checks.external_counts().forgotten), (2, 3));
     wire.report(r#"{"acknowledged": ["a", "c", "d", "lost"]}"#);
     let lost: Vec<Box<str>> = wire.account().lost.into_iter().map(|loss| loss.id).collect();
-    assert_eq!((texts(&lost), wire.audit().lost().count()), (vec!["lost"], 1));
+    assert_eq!((texts(&lost), wire.audit().losses().count()), (vec!["lost"], 1));
     wire.report(r#"{"processed": ["a"]}"#);
     let account = wire.account();
     assert_eq!((texts(&account.expired), texts(&account.pending)), (vec!["b", "c"], vec!["d"]));

@@ -44,21 +44,21 @@ fn batch_at(offset: usize, cell: &str) -> Option<RecordBatch> {
 /// A test fixture: three in-sync replicas of a compacted partition.
 struct Compacted {
     small: Small,
-    life: LogLife,
+    cleanup: LogLife,
 }
 
 impl Compacted {
     /// Creates three replicas that each have the log that `text` describes. All records of that log are committed.
     fn new(text: &str) -> Compacted {
         let end = text.split_whitespace().count() as i64;
-        let mut all = Compacted { small: Small::new([""; 3], 0, end), life: LogLife::default() };
+        let mut all = Compacted { small: Small::new([""; 3], 0, end), cleanup: LogLife::default() };
         let batches = all.read(text);
         let committed =
             batches.iter().map(|&batch| Committed { batch, at: Time(1), by: NodeId(1), minimum: 1 });
         all.small.committed_log().committed = committed.collect();
         for seen in &mut all.small.committed_log().replicas {
             (seen.batches, seen.end) = (batches.clone(), Offset(end));
-            all.life.stored.insert(
+            all.cleanup.stored.insert(
                 seen.node,
                 Stored {
                     batches: batches.clone(),
@@ -75,7 +75,7 @@ impl Compacted {
         let batches = text.split_whitespace().enumerate().filter_map(|(offset, cell)| batch_at(offset, cell));
         let read = |batch: RecordBatch| {
             let info = BatchInfo::of(&batch.header);
-            self.life
+            self.cleanup
                 .contents
                 .insert(info, Arc::new(Content::of(&batch, Time::ZERO).expect("the batch is valid")));
             info
@@ -87,19 +87,19 @@ impl Compacted {
     /// the checker of the property `compaction-keeps-latest` reports.
     fn clean(&mut self, broker: u16, text: &str, wall: Option<Timestamp>) -> String {
         let (node, after) = (NodeId(broker), self.read(text));
-        let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, life } = self;
+        let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, cleanup } = self;
         let committed_log = history.committed_log_mut(partition());
         let (stored, end): (Vec<BatchInfo>, _) =
             (after.iter().copied().collect(), committed_log.committed_end());
         let cleaned = logical_log::Cleaning::Below(end);
         let change =
-            rebuild(life, committed_log, usize::from(broker) - 1, &stored, (Offset::ZERO, end), cleaned);
+            rebuild(cleanup, committed_log, usize::from(broker) - 1, &stored, (Offset::ZERO, end), cleaned);
         assert_eq!(
             change,
             (committed_log.committed.len(), Vec::new()),
             "compaction does not change the logical log"
         );
-        let before = std::mem::replace(&mut life.stored.get_mut(&node).expect("a replica").batches, after);
+        let before = std::mem::replace(&mut cleanup.stored.get_mut(&node).expect("a replica").batches, after);
         let cleaning = Cleaning {
             node,
             before: &before,
@@ -108,19 +108,19 @@ impl Compacted {
             is_indexed: &|_, _| true,
         };
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
-        let outcome = compaction_keeps_latest::on_cleaning(&cleaning, committed_log, life, &mut context);
-        outcome.expect("the log has changed").store(life);
+        let outcome = compaction_keeps_latest::on_cleaning(&cleaning, committed_log, cleanup, &mut context);
+        outcome.expect("the log has changed").store(cleanup);
         reports(findings)
     }
 
     /// Compares the replicas' compacted logs. Returns the violations that the checker of the property
     /// `compacted-replicas-agree` reports.
     fn compare(&mut self) -> String {
-        let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, life } = self;
+        let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, cleanup } = self;
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
         compacted_replicas_agree::check(
             history.committed_log_mut(partition()),
-            life,
+            cleanup,
             &|_, _| Some(Offset::ZERO),
             &mut context,
         );
@@ -189,7 +189,8 @@ fn a_power_failure_may_undo_a_deletion_and_complete_a_swap_but_not_lose_a_latest
         let stored: Vec<BatchInfo> = all.read(stored).iter().copied().collect();
         all.small.committed_log().replicas[0].batches.drop_front(first_kept);
         let (offsets, cleaning) = ((Offset::ZERO, Offset(4)), logical_log::Cleaning::OrLoss(Offset(3)));
-        let (_, dropped) = rebuild(&mut all.life, all.small.committed_log(), 0, &stored, offsets, cleaning);
+        let (_, dropped) =
+            rebuild(&mut all.cleanup, all.small.committed_log(), 0, &stored, offsets, cleaning);
         dropped.iter().map(|batch| batch.base_offset.0).collect::<Vec<_>>()
     };
     assert_eq!(restart(2, "a=1 b=1 a=2 c=1"), [0; 0]);

@@ -17,7 +17,7 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
         leader.batches.drop_front(start as usize);
         assert_eq!(small.change(1, |change| change.cut = true), found, "starts at {start}");
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
-        assert_eq!(audit.records[0].fate, Fate::Deleted(Offset(1)), "starts at {start}");
+        assert_eq!(first(&audit).fate, RecordFate::Deleted(Offset(1)), "starts at {start}");
     }
     // An operator deleted a record with DeleteRecords. The leader then crashed and reverted to its old log start
     // offset, so it has the record again. The follower does not have the record, and that is not a violation.
@@ -48,7 +48,9 @@ fn records_that_an_operator_has_deleted_are_not_lost() {
 #[test]
 fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
     let how = "broker-3 dropped the record at 9 ms due to the deletion of the replica".to_owned();
-    for (ordered, fate) in [(true, Fate::TopicDeleted), (false, Fate::Lost { declared: None, how })] {
+    for (ordered, fate) in
+        [(true, RecordFate::TopicDeleted), (false, RecordFate::Lost { declared: None, how })]
+    {
         let mut small = Small::new(["a0"; 3], 0, 1).commit("a0");
         small.send(1, "a");
         small.deliver(4, &acked(1, 0));
@@ -57,9 +59,9 @@ fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
         }
         let of_a = |small: &Small| {
             let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
-            audit.records[0].fate.clone()
+            first(&audit).fate
         };
-        assert_eq!(of_a(&small), Fate::Kept, "the request alone deletes nothing");
+        assert_eq!(of_a(&small), RecordFate::Kept, "the request alone deletes nothing");
         (1..=3).for_each(|node| small.committed_log().forget(NodeId(node), Time(9000)));
         assert_eq!(of_a(&small), fate);
         // The checkers treat a topic as deleted only when its partition is gone from ZooKeeper. This test never stores
@@ -130,13 +132,17 @@ fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
         small.committed_log().replicas[0].batches = log("a0").into_iter().collect();
         small.committed_log().replicas.iter_mut().for_each(|seen| seen.role = Role::Idle);
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
-        let Fate::Lost { declared, .. } = &audit.records[0].fate else { panic!("{:?}", audit.records[0]) };
+        let RecordFate::Lost { declared, .. } = &first(&audit).fate else { panic!("{:?}", first(&audit)) };
         assert_eq!(*declared, expected, "{minimum}");
     }
 }
 
-fn lost() -> Fate {
-    Fate::Lost {
+fn first(audit: &Audit) -> AuditedRecord {
+    audit.records.all().next().expect("a record was sent")
+}
+
+fn lost() -> RecordFate {
+    RecordFate::Lost {
         declared: None,
         how: "broker-3 dropped the record at 0 ms due to rule truncation to-high-watermark".into(),
     }
@@ -153,9 +159,10 @@ fn the_audit_searches_the_logs_for_unacknowledged_records() {
     small.committed_log().replicas[0].batches = [info].into_iter().collect();
     let on_disk = |node, _| if node == NodeId(1) { vec![written.clone()] } else { Vec::new() };
     let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);
-    let found: Vec<_> = audit.records.iter().map(|record| (record.batch, &record.copies[..])).collect();
+    let records: Vec<_> = audit.records.all().collect();
+    let found: Vec<_> = records.iter().map(|record| (record.batch, &record.copies[..])).collect();
     assert_eq!(found, [(Some(info), &["broker-1".into()][..]), (None, &[][..])]);
-    assert!(audit.records.iter().all(|record| record.fate == Fate::NotPromised));
+    assert!(records.iter().all(|record| record.fate == RecordFate::NotPromised));
 }
 
 #[test]
@@ -163,7 +170,7 @@ fn a_duplicate_is_the_same_record_at_another_offset() {
     // In this test, record `b` was acknowledged at offset 1, but no replica has it at that offset any more. In the
     // first case, a producer retry left a duplicate at offset 2, so `b` is not lost. In the second case, no log has
     // `b`.
-    for (log_now, fate) in [("a0 c1 b1", Fate::Duplicate(Offset(2))), ("a0 c1", lost())] {
+    for (log_now, fate) in [("a0 c1 b1", RecordFate::Duplicate(Offset(2))), ("a0 c1", lost())] {
         let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
         small.send(1, "b");
         small.deliver(4, &acked(1, 1));
@@ -178,8 +185,8 @@ fn a_duplicate_is_the_same_record_at_another_offset() {
         let found = small.change(3, |change| change.cut = true);
         assert_eq!(found.contains(&"acked-durable"), is_lost, "{log_now}: {found:?}");
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
-        assert_eq!(audit.records[0].fate, fate, "{log_now}");
-        assert_eq!(audit.lost().count(), usize::from(is_lost));
+        assert_eq!(first(&audit).fate, fate, "{log_now}");
+        assert_eq!(audit.losses().count(), usize::from(is_lost));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Tests of the checkers that inspect a single state transition: a restart, a controller request, a position reset.
 
 use super::*;
-use crate::observers::checkers::memory::history::Deletion;
+use crate::observers::checkers::memory::committed_log::Deletion;
 use kafka::broker::control::CarriedOut;
 use kafka::ids::BrokerEpoch;
 

@@ -1,7 +1,7 @@
 //! Tests of the checkers of the controller's partition states.
 
 use super::*;
-use crate::observers::checkers::memory::history::StateChange;
+use crate::observers::checkers::memory::committed_log::StateChange;
 use kafka::ids::ControllerEpoch;
 
 fn ids(ids: &[i32]) -> Vec<BrokerId> {

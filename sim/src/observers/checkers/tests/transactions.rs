@@ -24,7 +24,7 @@ impl Small {
 
     fn call_returns(&mut self, node: NodeId, call: TransactionCall, works: bool) {
         let result = if works { Ok(()) } else { Err(ClientError::Kafka(KafkaError::ProducerFenced)) };
-        self.ledger.transactions.on_told(node, call, result);
+        self.ledger.transactions.on_result(node, call, result);
     }
 
     fn calls(&mut self, node: NodeId, command: TransactionCommand, works: bool) {

@@ -3,11 +3,11 @@
 use crate::base::facts::{EventId, Fact};
 use crate::base::record_name::RecordName;
 use crate::observers::timeline::is_own;
+use crate::observers::trace::names::{info, marker};
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
-use kafka::log::records::ControlRecord;
 use kafka::note::{Note, ReplicaNote};
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub(crate) struct Batch {
     pub duplicates: Option<usize>,
     /// The producer id, if the batch belongs to a transaction.
     pub producer_id: Option<i64>,
-    /// `commit` or `abort`, if the batch is a transaction marker.
+    /// `COMMIT` or `ABORT`, if the batch is a transaction marker.
     pub marker: Option<&'static str>,
     /// The key, if the batch has a single record.
     pub key: Option<RecordName>,
@@ -61,9 +61,7 @@ impl Batches {
             Fact::Delivery(Delivery::Acked { send, .. }) => _ = self.acked.insert(*send, event),
             Fact::Delivery(Delivery::Polled { partition, batches, from, position, .. }) => {
                 for batch in batches {
-                    if let Some(index) =
-                        self.index_of(*partition, &crate::observers::trace::names::info(batch))
-                    {
+                    if let Some(index) = self.index_of(*partition, &info(batch)) {
                         self.all.entry(*partition).or_default()[index]
                             .reads
                             .push((event, node, *from, *position));
@@ -75,12 +73,7 @@ impl Batches {
     }
 
     fn add(&mut self, partition: TopicPartition, batch: &RecordBatch, sender: NodeId) {
-        let info = crate::observers::trace::names::info(batch);
-        let marker = match ControlRecord::of(batch) {
-            Some(ControlRecord::Commit { .. }) => Some("commit"),
-            Some(ControlRecord::Abort { .. }) => Some("abort"),
-            _ => None,
-        };
+        let info = info(batch);
         let is_single = info.base_offset == info.last_offset && !info.is_control;
         let key = is_single.then(|| batch.records().next()?.ok()?.key).flatten();
         let all = self.all.entry(partition).or_default();
@@ -91,7 +84,7 @@ impl Batches {
             info,
             sender,
             producer_id: info.is_transactional.then_some(batch.header.producer_id),
-            marker,
+            marker: marker(batch),
             key: key.map(|key| RecordName::of(Some(&key))),
             reads: Vec::new(),
         });

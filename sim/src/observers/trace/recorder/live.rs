@@ -1,4 +1,4 @@
-//! The timeline of a cluster that serves real clients. Such a run has no end, and its traffic is not limited.
+//! The story of a cluster that serves real clients. Such a run has no end, and its traffic is not limited.
 //!
 //! - [`selection`](super::selection) decides which events get a line. Records are counted, and never decoded.
 //! - Of a series of similar events, the first few get a line. The last of these lines counts the others.
@@ -6,10 +6,12 @@
 
 use super::selection::{Leaders, Selected, Similar};
 use super::traffic::Traffic;
-use super::{Entry, Fact, Known, Line, MessageEvent, Moment, Recorder, Voice, line};
+use super::{Known, Origin, Recorder, line};
 use crate::base::facts::EventId;
+use crate::base::facts::{Fact, MessageEvent};
 use crate::base::nodes::{ALL_CLIENTS, Nodes, Process};
 use crate::observers::trace::Zoom;
+use crate::observers::trace::entry::{Entry, Line, Voice};
 use crate::observers::trace::kept::{Kept, Source};
 use crate::observers::trace::lanes;
 use crate::observers::trace::layout::{abbreviated, harmless};
@@ -55,7 +57,7 @@ struct Series {
     /// The number of events, with or without a line.
     count: u64,
     last: Time,
-    /// The index in the timeline's entries of the last line that was added for this series.
+    /// The index in the story's entries of the last line that was added for this series.
     place: usize,
 }
 
@@ -65,7 +67,7 @@ impl Recorder {
         Recorder { on: true, closest: Zoom::Story, live: Some(Box::default()), ..Recorder::default() }
     }
 
-    /// Returns whether the timeline is that of a cluster with real clients.
+    /// Returns whether the story is that of a cluster with real clients.
     pub(crate) fn is_live(&self) -> bool {
         self.live.is_some()
     }
@@ -78,8 +80,8 @@ impl Recorder {
     pub(crate) fn on_client_response(&mut self, event: EventId, response: &Response, known: Known<'_>) {
         if let (Response::Fetch(fetch), true) = (response, self.is_live()) {
             for fetched in fetch.partitions.iter().filter(|fetched| !fetched.records.is_empty()) {
-                let moment = Moment { at: known.nodes.now, event, cause: event };
-                self.traffic(moment, known).on_fetch(fetched.partition.topic, &fetched.records);
+                let origin = Origin { at: known.nodes.now, event, cause: event };
+                self.traffic(origin, known).on_fetch(fetched.partition.topic, &fetched.records);
             }
         }
     }
@@ -98,23 +100,23 @@ impl Recorder {
         }
         let nodes = known.nodes;
         let similar = Similar::new(api, format!("{} {}", error.code(), broker.0), 1);
-        let moment = Moment { at: nodes.now, event, cause: event };
-        if self.extend_series(&similar, moment.at) {
+        let origin = Origin { at: nodes.now, event, cause: event };
+        if self.extend_series(&similar, origin.at) {
             return;
         }
         let era = &nodes.slot(broker).era;
         let name = error.known().map_or_else(|| format!("{error:?}"), |known| known.name(era).to_owned());
         let text = format!("answers {api} from {} with {name}", nodes.name(client));
-        let line = self.live_line(moment, broker, text, known);
+        let line = self.live_line(origin, broker, text, known);
         self.add_to_series(Some(similar), line);
     }
 
     #[inline(never)]
-    pub(super) fn record_live(&mut self, moment: Moment, node: NodeId, fact: Fact<'_>, known: Known<'_>) {
+    pub(super) fn record_live(&mut self, origin: Origin, node: NodeId, fact: Fact<'_>, known: Known<'_>) {
         match fact {
             Fact::Note(note) => {
                 self.noted.insert(note.name());
-                if self.count_traffic(moment, note, known) {
+                if self.count_traffic(origin, note, known) {
                     return;
                 }
             }
@@ -124,15 +126,15 @@ impl Recorder {
         }
         let Recorder { live: Some(live), names, news, .. } = self else { return };
         let Known { nodes, ledger } = known;
-        let scene = Scene { node, nodes, names, ledger, news, many: true, closest: Zoom::Story };
-        let Some(Selected { wording, similar }) = live.leaders.select(&fact, &scene) else { return };
-        if !self.telling || similar.as_ref().is_some_and(|similar| self.extend_series(similar, moment.at)) {
+        let context = Scene { node, nodes, names, ledger, news, many: true, closest: Zoom::Story };
+        let Some(Selected { wording, similar }) = live.leaders.select(&fact, &context) else { return };
+        if !self.has_begun || similar.as_ref().is_some_and(|similar| self.extend_series(similar, origin.at)) {
             return;
         }
-        let scene = self.live_scene(node, known);
-        let mut kept = Kept::of(&fact, &scene);
+        let context = self.live_context(node, known);
+        let mut kept = Kept::of(&fact, &context);
         kept.fields.retain(|(_, value)| is_small(value));
-        let mut line = line(moment, kept, wording, broker_states(nodes), &scene);
+        let mut line = line(origin, kept, wording, broker_states(nodes), &context);
         line.before = shortened(&line.text(), LONGEST_TEXT);
         (line.of, line.items, line.after, line.several, line.decided) =
             (None, Vec::new(), String::new(), None, None);
@@ -143,13 +145,13 @@ impl Recorder {
     }
 
     /// Counts an event that is part of ordinary traffic. Returns whether the event needs no line.
-    fn count_traffic(&mut self, moment: Moment, note: &Note, known: Known<'_>) -> bool {
+    fn count_traffic(&mut self, origin: Origin, note: &Note, known: Known<'_>) -> bool {
         match note {
             Note::Replica(partition, ReplicaNote::AppendedAsLeader { records, from }) => {
                 if known.nodes.is_external(*from) {
-                    self.traffic(moment, known).on_append(partition.topic, records.count());
+                    self.traffic(origin, known).on_append(partition.topic, records.count());
                 } else if matches!(*known.nodes.slot(*from).process, Process::Producer(_)) {
-                    // The steps of built-in producers give their records names, which the timeline shows.
+                    // The steps of built-in producers give their records names, which the story shows.
                     records.entries().iter().for_each(|batch| self.names.on_append(*partition, batch));
                     return false;
                 }
@@ -158,45 +160,45 @@ impl Recorder {
                 _,
                 ReplicaNote::AppendedAsFollower { .. } | ReplicaNote::HighWatermarkAdvanced { .. },
             ) => {}
-            Note::Group(_, GroupNote::Committed { .. }) => self.traffic(moment, known).offset_commits += 1,
+            Note::Group(_, GroupNote::Committed { .. }) => self.traffic(origin, known).offset_commits += 1,
             Note::Transaction(
                 _,
                 TransactionNote::StateChanged { state: TransactionState::CompleteCommit, .. },
-            ) => self.traffic(moment, known).transactions += 1,
+            ) => self.traffic(origin, known).transactions += 1,
             _ => return false,
         }
         true
     }
 
-    /// Returns the counters for the next traffic summary line, and sets that line's time to `moment`.
-    fn traffic(&mut self, moment: Moment, known: Known<'_>) -> &mut Traffic {
+    /// Returns the counters for the next traffic summary line, and sets that line's time to `origin`.
+    fn traffic(&mut self, origin: Origin, known: Known<'_>) -> &mut Traffic {
         if self.live().traffic_line.is_none() {
             let clients = known.nodes.all_clients.expect("the cluster serves real clients");
-            self.live().traffic_line = Some(self.live_line(moment, clients, String::new(), known));
-            self.live().traffic = Traffic::starting_at(moment.at);
+            self.live().traffic_line = Some(self.live_line(origin, clients, String::new(), known));
+            self.live().traffic = Traffic::starting_at(origin.at);
         }
         let Live { traffic, traffic_line, .. } = self.live();
         if let Some(line) = traffic_line {
-            (line.at, line.event, line.until) = (moment.at, moment.event, moment.event);
+            (line.at, line.event, line.until) = (origin.at, origin.event, origin.event);
         }
-        traffic.last = moment.at;
+        traffic.last = origin.at;
         traffic
     }
 
-    fn live_scene<'a>(&'a self, node: NodeId, Known { nodes, ledger }: Known<'a>) -> Scene<'a> {
+    fn live_context<'a>(&'a self, node: NodeId, Known { nodes, ledger }: Known<'a>) -> Scene<'a> {
         Scene { node, nodes, names: &self.names, ledger, news: &self.news, many: true, closest: Zoom::Story }
     }
 
     /// Returns a line about the messages of real clients.
-    fn live_line(&self, moment: Moment, node: NodeId, text: String, known: Known<'_>) -> Line {
+    fn live_line(&self, origin: Origin, node: NodeId, text: String, known: Known<'_>) -> Line {
         let (records, fields) = (Vec::new(), Vec::new());
         let kept = Kept { source: Source::Message, kind: "Arrived", partition: None, records, fields };
         line(
-            moment,
+            origin,
             kept,
             plain(Zoom::Story, text),
             broker_states(known.nodes),
-            &self.live_scene(node, known),
+            &self.live_context(node, known),
         )
     }
 

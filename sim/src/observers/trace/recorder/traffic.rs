@@ -1,4 +1,4 @@
-//! Counts the ordinary traffic of real clients between two lines of the timeline.
+//! Counts the ordinary traffic of real clients between two lines of the story.
 
 use crate::observers::trace::layout::{counted, few};
 use kafka::ids::Topic;

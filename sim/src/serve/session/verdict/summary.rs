@@ -114,7 +114,7 @@ fn violations(verdict: &Verdict) -> Vec<String> {
 fn unavailable(all: &Records) -> Option<String> {
     let records = counted(all.unavailable, "acknowledged record", "acknowledged records");
     (all.unavailable > 0)
-        .then(|| format!("not judged: {records} in partitions without a leader, which may be lost"))
+        .then(|| format!("not judged: {records} in partitions without a leader; only the next election shows whether any is lost"))
 }
 
 fn application_notes(application: &Application) -> Vec<String> {

@@ -1,10 +1,11 @@
-//! Deprecated items of the `ledger` module, which records what producers sent. They remain because they are part of the
-//! released API.
-#![allow(deprecated, reason = "this file defines the deprecated names")]
+//! The released module `trial::checkers::ledger`.
 
-use super::Ledger;
+pub use crate::observers::checkers::ledger::{Ledger, Order, Outcome, Send, acks_name};
+
+use crate::base::record_name::RecordName;
 use bytes::Bytes;
 use kafka::ids::NodeId;
+use std::sync::Arc;
 
 /// Reports identify a record by its value if the value is short. This is the maximum length of such a value, in bytes.
 const LONGEST_NAME: usize = 24;
@@ -42,6 +43,12 @@ impl Ledger {
         note = "this method is unnecessary, because every producer may put several send() calls into one batch"
     )]
     pub fn gathers(&self, producer: NodeId) -> bool {
-        self.producers.contains_key(&producer)
+        self.is_producer(producer)
     }
+}
+
+/// Returns the value of a record if the value can serve as the record's name in reports. Otherwise returns the size of
+/// the value.
+pub fn name_of(value: &[u8]) -> Arc<str> {
+    RecordName::of(Some(value)).text()
 }

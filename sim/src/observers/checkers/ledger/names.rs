@@ -1,0 +1,78 @@
+//! The names by which violation messages and the audit refer to records.
+
+use super::{Ledger, Outcome, Send, acks_name};
+use crate::base::nodes::Nodes;
+use crate::base::record_name::RecordName;
+use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
+use kafka::ids::TopicPartition;
+use kafka::log::partition_log::BatchInfo;
+use std::sync::Arc;
+
+/// A cache for the labels by which reports refer to sent records. Consecutive records that are labelled with the same
+/// size, such as "100 bytes", share one string.
+#[derive(Default)]
+pub(in crate::observers::checkers) struct Names {
+    sized: Option<(usize, Arc<str>)>,
+}
+
+impl Names {
+    /// Returns the label for the first record of a `send()` call: the record's value if that is short text, and
+    /// otherwise its size.
+    pub fn of(&mut self, send: &Send) -> Arc<str> {
+        match (&send.record, &self.sized) {
+            (RecordName::Bytes(size), Some((known, name))) if size == known => Arc::clone(name),
+            (RecordName::Bytes(size), _) => Arc::clone(&self.sized.insert((*size, send.record.text())).1),
+            _ => send.name(),
+        }
+    }
+}
+
+impl Ledger {
+    /// Returns a label that identifies a batch in reports: the value that the scenario gave to the batch's first
+    /// record, or else the batch's offset.
+    pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
+        self.name_of_send(partition, batch)
+            .unwrap_or_else(|| format!("the record at offset {}", batch.base_offset))
+    }
+
+    /// Like [`Ledger::name`], for a message that states the offset itself.
+    pub(in crate::observers::checkers) fn name_beside_offset(
+        &self,
+        partition: TopicPartition,
+        batch: &BatchInfo,
+    ) -> String {
+        self.name_of_send(partition, batch).unwrap_or_else(|| "the record".to_owned())
+    }
+
+    /// Returns the label of a batch if the `send()` call that produced it is known.
+    fn name_of_send(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<String> {
+        let send = self.send_of(partition, batch)?;
+        Some(match send.rest().iter().position(|own| own == batch) {
+            Some(index) => {
+                format!("record {} of the send() call that starts with {}", index + 2, send.name())
+            }
+            None => send.called_at(batch.base_offset),
+        })
+    }
+
+    /// Returns the start of a violation message, which names a committed batch and says when it was acknowledged or
+    /// committed.
+    pub fn promise(&self, committed_log: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
+        let (partition, batch) = (committed_log.partition, &committed.batch);
+        let record = format!(
+            "{} ({partition} offset {})",
+            self.name_beside_offset(partition, batch),
+            batch.base_offset
+        );
+        match self.send_of(partition, batch).map(|send| (send, &send.outcome)) {
+            Some((send, Outcome::Acked(at, _))) => {
+                format!("{record}, acked at {} ms with acks={}", at.millis(), acks_name(send.acks))
+            }
+            _ => format!(
+                "{record}, committed at {time} ms when the high watermark of {leader} passed it",
+                time = committed.at.millis(),
+                leader = nodes.name(committed.by)
+            ),
+        }
+    }
+}
