@@ -20,8 +20,9 @@ use super::tool::{
 };
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic};
+use crate::messages::api_error::ApiError;
 use crate::messages::zookeeper::{Op, OpResult};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{
@@ -75,9 +76,14 @@ impl AddPartitions {
 
     /// Like `proceed`, for a broker that handles a real client's CreatePartitions request. `cluster_partitions` is the
     /// number of partitions in the cluster.
-    pub fn proceed_for_request(&mut self, outcome: Outcome, cluster_partitions: usize, era: &Era) -> Step {
+    pub fn proceed_for_request(
+        &mut self,
+        outcome: Outcome,
+        cluster_partitions: usize,
+        era: &Era,
+    ) -> Result<Next, ApiError> {
         self.cluster_partitions = Some(cluster_partitions);
-        self.proceed(outcome, era)
+        self.advance(outcome, era)
     }
 
     fn asks_a_broker(&self, era: &Era) -> bool {
@@ -85,6 +91,10 @@ impl AddPartitions {
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
+        self.advance(outcome, era).map_err(OperatorError::of)
+    }
+
+    fn advance(&mut self, outcome: Outcome, era: &Era) -> Result<Next, ApiError> {
         match &mut self.stage {
             Stage::Begin => {
                 self.stage = Stage::Topic;
@@ -108,7 +118,7 @@ impl AddPartitions {
             Stage::BrokerIds => {
                 let ids = broker_ids(names(only(outcome)));
                 if ids.is_empty() {
-                    return self.place(&[], era);
+                    return Ok(self.place(&[], era)?);
                 }
                 let reads = ids.iter().map(|id| data_of(broker_path(*id))).collect();
                 self.stage = Stage::Brokers(ids);
@@ -124,21 +134,22 @@ impl AddPartitions {
                         _ => None,
                     })
                     .collect();
-                self.place(&brokers, era)
+                Ok(self.place(&brokers, era)?)
             }
             Stage::Write => match only(outcome) {
                 Ok(_) => Ok(Next::Done),
-                Err(error) => Err(unexpected(error, &topic_path(self.topic))),
+                Err(error) => Err(unexpected(error, &topic_path(self.topic)).into()),
             },
         }
     }
 
-    fn check_topic(&self, is_being_deleted: bool) -> Result<(), OperatorError> {
+    fn check_topic(&self, is_being_deleted: bool) -> Result<(), ApiError> {
         if is_being_deleted {
-            return refuse(KafkaError::InvalidTopic, "The topic is queued for deletion.");
+            return Err(ApiError::new(KafkaError::InvalidTopic, "The topic is queued for deletion."));
         }
         if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
-            return Err(reassignment_in_progress(self.topic));
+            let message = format!("A partition reassignment is in progress for the topic '{}'.", self.topic);
+            return Err(ApiError::new(ErrorCode::REASSIGNMENT_IN_PROGRESS, message));
         }
         Ok(())
     }
@@ -300,13 +311,6 @@ fn validate_new_replicas(
              the topic {factor}"
         ),
     )
-}
-
-/// Returns the error for a topic with a reassignment in progress. Kafka's code is REASSIGNMENT_IN_PROGRESS, which
-/// `KafkaError` does not have.
-pub(crate) fn reassignment_in_progress(topic: Topic) -> OperatorError {
-    let message = format!("A partition reassignment is in progress for the topic '{topic}'.");
-    OperatorError::new(KafkaError::InvalidRequest, message)
 }
 
 fn has_own_errors(era: &Era) -> bool {

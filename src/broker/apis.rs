@@ -4,7 +4,7 @@
 //! 2. A broker that is shutting down, or whose ports are closed during start-up, closes the connection.
 //! 3. A broker that is still starting parks the request until it runs.
 //! 4. A request on a connection that a client quota has muted waits for the end of the throttle time.
-//! 5. [`Broker::handle`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
+//! 5. [`Broker::dispatch`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
 //!    does not compile until it has a handler for both control planes.
 
 use super::Broker;
@@ -12,10 +12,10 @@ use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
 use crate::ids::NodeId;
-use crate::messages::Request;
 use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::describe_acls::DescribeAclsResponse;
-use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsResponse};
+use crate::messages::{Form, Request, Response};
+
 use crate::metadata::features;
 use crate::node::{Effect, Env, ReplyTo};
 
@@ -82,7 +82,7 @@ impl Broker {
         }
     }
 
-    /// Calls the handler of a request. The handler responds now or in a later step.
+    /// Handles a request, unless a client quota delays it. The handler responds now or in a later step.
     fn handle(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
         let request = match self.data.replicas.client_quotas {
             None => request,
@@ -91,17 +91,21 @@ impl Broker {
                 None => return,
             },
         };
+        self.dispatch(context, Form::Complete, request, env);
+    }
+
+    /// Calls the handler of a request. `form` is the form in which the client sent it.
+    fn dispatch(&mut self, context: RequestContext, form: Form, request: Request, env: &mut Env<'_>) {
         let RequestContext { reply_to, from, version } = context;
-        if let Request::IncrementalAlterConfigs(alter) = &request
-            && let ConfigResource::Broker(broker) = alter.resource
-            && let outcome @ Err(_) = self.validate_resize(broker, &alter.settings, |of, name| {
-                self.metadata_image()?.broker_setting(of, name)
-            })
-        {
-            return env.reply(reply_to, IncrementalAlterConfigsResponse { outcome }.into());
-        }
         let data = &mut self.data;
         match (request, &mut self.control) {
+            // The short forms of requests that this broker answers itself.
+            (request @ (Request::DescribeProducers(_) | Request::ListTransactions(_)), _)
+            | (request @ Request::IncrementalAlterConfigs(_), ZooKeeper(_)) => {
+                let (request, form) = request.into_complete();
+                self.dispatch(context, form, request, env);
+            }
+
             // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, env),
             (Request::Fetch(request), _) => data.replicas.on_fetch(reply_to, from, version, request, env),
@@ -117,9 +121,6 @@ impl Broker {
             (Request::DeleteRecords(request), _) => data.replicas.on_delete_records(reply_to, request, env),
             (Request::AlterReplicaLogDirs(request), _) => {
                 data.replicas.on_alter_replica_log_dirs(reply_to, &request, env);
-            }
-            (Request::DescribeProducers(request), _) => {
-                env.reply(reply_to, data.describe_producers(&request).into());
             }
             (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
             (Request::ApiVersions(_), _) => env.reply(reply_to, self.api_versions().into()),
@@ -193,12 +194,9 @@ impl Broker {
             (Request::TxnOffsetCommit(request), _) => data.on_txn_offset_commit(context, request, env),
             (Request::EndTxn(request), _) => data.on_end_txn(context, &request, env),
             (Request::WriteTxnMarkers(request), _) => data.on_write_txn_markers(reply_to, request, env),
-            (Request::ListTransactions(_), _) => {
-                env.reply(reply_to, data.with_transactions().coordinator.list().into());
-            }
             (Request::CompleteListTransactions(request), _) => {
-                let response = data.with_transactions().coordinator.list_filtered(&request, env.wall);
-                env.reply(reply_to, response.into());
+                let response = data.with_transactions().coordinator.list(&request, env.wall);
+                env.reply(reply_to, Response::from(response).in_form(form));
             }
             (Request::DescribeTransactions(request), _) => {
                 let coordinator = &data.with_transactions().coordinator;
@@ -234,7 +232,7 @@ impl Broker {
 
             // Admin requests that the receiving broker answers or validates.
             (Request::CompleteDescribeProducers(complete), _) => {
-                env.reply(reply_to, data.describe_producers_with_timestamps(&complete.request).into());
+                env.reply(reply_to, Response::from(data.describe_producers(&complete.request)).in_form(form));
             }
             (Request::DescribeLogDirs(request), _) => {
                 env.reply(reply_to, data.replicas.describe_log_dirs(&request).into());
@@ -243,9 +241,11 @@ impl Broker {
                 env.reply(reply_to, DescribeAclsResponse::without_authorizer().into())
             }
             (Request::DescribeConfigs(request), _) => self.on_describe_configs(reply_to, request, env),
-            (request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)), _)
-            | (request @ Request::IncrementalAlterConfigs(_), ZooKeeper(_)) => {
-                self.on_alter_configs(context, request, env);
+            (request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)), _) => {
+                self.on_alter_configs(context, form, request, env)
+            }
+            (Request::IncrementalAlterConfigs(request), KRaft(_)) => {
+                self.forward_config_change(context, request, env)
             }
 
             // Admin requests that both the ZooKeeper-mode controller and the KRaft controller handle.
@@ -270,7 +270,6 @@ impl Broker {
                 request @ (Request::CreateTopics(_)
                 | Request::DeleteTopics(_)
                 | Request::CreatePartitions(_)
-                | Request::IncrementalAlterConfigs(_)
                 | Request::AlterClientQuotas(_)
                 | Request::UpdateFeatures(_)
                 | Request::UnregisterBroker(_)

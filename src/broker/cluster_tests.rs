@@ -3,6 +3,7 @@
 
 mod arbitrary_requests;
 mod client_quotas;
+mod error_codes;
 mod groups;
 mod kraft;
 mod log_dirs;
@@ -352,7 +353,7 @@ fn stale_controller_epochs_and_stale_broker_epochs_are_refused() {
     use crate::messages::update_metadata::UpdateMetadataRequest;
     let mut cluster = Cluster::of("2.4");
     cluster.create_topic("t", &[2, 3, 1]);
-    let mut told = |controller_epoch, broker_epoch: Option<i64>| {
+    let mut send = |controller_epoch, broker_epoch: Option<i64>| {
         let request = UpdateMetadataRequest {
             controller: BrokerId(3),
             controller_epoch: ControllerEpoch(controller_epoch),
@@ -369,14 +370,14 @@ fn stale_controller_epochs_and_stale_broker_epochs_are_refused() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(told(9, Some(0)), Some(KafkaError::StaleBrokerEpoch));
+    assert_eq!(send(9, Some(0)), Some(KafkaError::StaleBrokerEpoch));
     let later = Some(i64::MAX);
     assert_eq!(
-        told(9, later),
+        send(9, later),
         Some(KafkaError::UnknownServerError),
         "2.4 treats a newer epoch as a bug (KAFKA-9839)"
     );
-    assert_eq!(told(0, None), Some(KafkaError::StaleControllerEpoch));
-    assert_eq!(told(9, None), None);
-    assert_eq!(told(1, None), Some(KafkaError::StaleControllerEpoch), "epoch 1 is stale after epoch 9");
+    assert_eq!(send(0, None), Some(KafkaError::StaleControllerEpoch));
+    assert_eq!(send(9, None), None);
+    assert_eq!(send(1, None), Some(KafkaError::StaleControllerEpoch), "epoch 1 is stale after epoch 9");
 }

@@ -19,9 +19,11 @@ use crate::config::{
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
-use crate::messages::Request;
 use crate::messages::describe_configs::{ConfigEntry, DescribeConfigsRequest, DescribeConfigsResponse};
-use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::messages::incremental_alter_configs::{
+    ConfigResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+};
+use crate::messages::{Form, Request};
 use crate::node::{Env, ReplyTo};
 
 /// Whether DescribeConfigs returns an error for a topic that does not exist. Older releases return the defaults.
@@ -49,17 +51,42 @@ impl Broker {
     }
 
     /// Handles an AlterConfigs or IncrementalAlterConfigs request.
-    pub(super) fn on_alter_configs(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
+    pub(super) fn on_alter_configs(
+        &mut self,
+        context: RequestContext,
+        form: Form,
+        request: Request,
+        env: &mut Env<'_>,
+    ) {
         let alteration = ConfigAlteration::of(request.clone());
         if let ConfigResource::Broker(broker) = alteration.resource
             && let outcome @ Err(_) = self.validate_broker_alteration(broker, &alteration)
         {
-            return env.reply(context.reply_to, alteration.response(outcome));
+            return env.reply(context.reply_to, alteration.response(outcome).in_form(form));
         }
         match &mut self.control {
-            ZooKeeper(control) => control.alter_configs(context.reply_to, alteration, &self.data, env),
+            ZooKeeper(control) => control.alter_configs(context.reply_to, form, alteration, &self.data, env),
             KRaft(control) => control.forward(context, request, env),
         }
+    }
+
+    /// Forwards a simulated tool's IncrementalAlterConfigs request to the KRaft controller, which validates it. This
+    /// broker checks only the sizes of its own thread pools.
+    pub(super) fn forward_config_change(
+        &mut self,
+        context: RequestContext,
+        request: IncrementalAlterConfigsRequest,
+        env: &mut Env<'_>,
+    ) {
+        if let ConfigResource::Broker(broker) = request.resource
+            && let outcome @ Err(_) = self.validate_resize(broker, &request.settings, |of, name| {
+                self.metadata_image()?.broker_setting(of, name)
+            })
+        {
+            return env.reply(context.reply_to, IncrementalAlterConfigsResponse { outcome }.into());
+        }
+        let KRaft(control) = &mut self.control else { unreachable!("only a KRaft broker forwards requests") };
+        control.forward(context, request.into(), env);
     }
 
     /// Validates a change to the settings of the broker `of`, or with `None`, to the cluster-wide defaults.

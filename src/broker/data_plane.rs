@@ -144,7 +144,7 @@ impl DataPlane {
         if let Some(missing) = self.missing_topic.take() {
             return Some(ControlPlaneRequest::InternalTopic(missing));
         }
-        self.producer_ids.take_wish().then_some(ControlPlaneRequest::ProducerIds)
+        self.producer_ids.take_block_request().then_some(ControlPlaneRequest::ProducerIds)
     }
 
     /// Makes replicas leaders and followers as the controller has decided. Returns the partitions that failed with a

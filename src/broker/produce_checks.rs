@@ -6,7 +6,7 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::coordinator::is_internal;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
 use crate::log::batch::{BatchHeader, RecordSet};
 use crate::log::compression::CompressionType;
@@ -19,43 +19,39 @@ impl DataPlane {
         &self,
         request: &ProduceRequest,
         version: i16,
-    ) -> Vec<(TopicPartition, KafkaError)> {
+    ) -> Vec<(TopicPartition, ErrorCode)> {
+        let partitions = request.partitions.iter();
+        let is_transactional = |records: &RecordSet| matches!(records, RecordSet::Batch(batch) if batch.header.attributes & TRANSACTIONAL != 0);
+        if request.transactional_id.is_none()
+            && partitions.clone().any(|(_, records)| is_transactional(records))
+        {
+            let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+            return partitions.map(|(partition, _)| (*partition, code)).collect();
+        }
         let check = |partition: TopicPartition, records: &RecordSet| {
             self.replicas.check_exists(partition)?;
             if is_internal(partition.topic.name()) {
                 return Err(KafkaError::InvalidTopic);
             }
             match records {
-                RecordSet::Batch(batch) => self.check_header(&batch.header, request, version),
+                RecordSet::Batch(batch) => self.check_header(&batch.header, version),
                 RecordSet::Messages(_) => Ok(()),
             }
         };
-        let partitions = request.partitions.iter();
         partitions
-            .filter_map(|(partition, records)| Some((*partition, check(*partition, records).err()?)))
+            .filter_map(|(partition, records)| Some((*partition, check(*partition, records).err()?.into())))
             .collect()
     }
 
-    fn check_header(
-        &self,
-        header: &BatchHeader,
-        request: &ProduceRequest,
-        version: i16,
-    ) -> Result<(), KafkaError> {
+    fn check_header(&self, header: &BatchHeader, version: i16) -> Result<(), KafkaError> {
         let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
         match CompressionType::of(header.attributes) {
-            // The batch is transactional, but the request has no transactional id. Kafka returns
-            // TRANSACTIONAL_ID_AUTHORIZATION_FAILED. `KafkaError` does not have that code, so the simulator returns
-            // INVALID_REQUEST.
-            _ if header.attributes & TRANSACTIONAL != 0 && request.transactional_id.is_none() => {
-                Err(KafkaError::InvalidRequest)
-            }
             None => Err(KafkaError::UnknownServerError),
             Some(CompressionType::Zstd) if version < CARRIES_ZSTD => {
                 Err(KafkaError::UnsupportedCompressionType)
             }
             Some(_) if header.attributes & CONTROL != 0 || lacks_sequence => {
-                Err(self.era.rules.compacted_topic.refusal(version))
+                Err(self.era.rules.compacted_topic.error())
             }
             Some(_) => Ok(()),
         }

@@ -55,7 +55,7 @@ struct Sent {
     call: CallId,
     to: NodeId,
     request: WriteTxnMarkersRequest,
-    told: Told,
+    ids: Told,
 }
 
 /// A broker's state for transactions: the coordinator, marker requests and verifications.
@@ -286,7 +286,7 @@ impl DataPlane {
     fn on_markers_sent(&mut self, call: CallId, answer: Option<&WriteTxnMarkersResponse>, env: &mut Env<'_>) {
         let Some(transactions) = &mut self.transactions else { return };
         let Some(place) = transactions.sent.iter().position(|sent| sent.call == call) else { return };
-        let Sent { to, request, told, .. } = transactions.sent.remove(place);
+        let Sent { to, request, ids, .. } = transactions.sent.remove(place);
         let pause = transactions.refusing.remove(&to).map_or(Micros::ZERO, |(_, pause)| pause);
         let mut results = answer.iter().flat_map(|answer| &answer.markers).flat_map(|(_, results)| results);
         if results.any(|(_, error)| error.is_some()) {
@@ -295,7 +295,7 @@ impl DataPlane {
         }
         let coordinator = &mut transactions.coordinator;
         let rule = self.era.rules.marker_answer;
-        for (id, epoch) in coordinator.markers.on_answer(&request, &told, answer, rule) {
+        for (id, epoch) in coordinator.markers.on_answer(&request, &ids, answer, rule) {
             coordinator.on_told(&id, epoch, env);
         }
     }
@@ -369,9 +369,9 @@ impl DataPlane {
             let Some(version) = network.version(route, ApiKey::WriteTxnMarkers) else { continue };
             let needed = self.era.rules.late_marker.needs_version();
             let version = with_rule(version, ApiKey::WriteTxnMarkers, needed, &self.era);
-            let (request, told) = coordinator.markers.take_for(node, leads);
+            let (request, ids) = coordinator.markers.take_for(node, leads);
             let call = network.send(route, version, request.clone().into(), true, env);
-            sent.push(Sent { call, to: node, request, told });
+            sent.push(Sent { call, to: node, request, ids });
         }
         let is_any = !complete.is_empty();
         complete.iter().for_each(|(id, epoch)| coordinator.on_told(id, *epoch, env));

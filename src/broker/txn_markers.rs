@@ -13,10 +13,8 @@ use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::ControlRecord;
-use crate::messages::complete_describe_producers::{ActiveProducers, CompleteDescribeProducersResponse};
-use crate::messages::describe_producers::{
-    DescribeProducersRequest, DescribeProducersResponse, ProducerState,
-};
+use crate::messages::complete_describe_producers::CompleteDescribeProducersResponse;
+use crate::messages::describe_producers::{DescribeProducersRequest, ProducerState};
 use crate::messages::produce::Acks;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::node::{Env, ReplyTo};
@@ -79,15 +77,7 @@ impl DataPlane {
     }
 
     /// Handles DescribeProducers: returns the producers and open transactions of partitions that this broker leads.
-    pub(super) fn describe_producers(&self, request: &DescribeProducersRequest) -> DescribeProducersResponse {
-        let described = self.describe_producers_with_timestamps(request).partitions.into_iter();
-        let states = |producers: ActiveProducers| producers.into_iter().map(|(state, _)| state).collect();
-        let partitions = described.map(|(partition, producers)| (partition, producers.map(states)));
-        DescribeProducersResponse { partitions: partitions.collect() }
-    }
-
-    /// Handles a real client's DescribeProducers request, whose response includes each producer's last timestamp.
-    pub(super) fn describe_producers_with_timestamps(
+    pub(super) fn describe_producers(
         &self,
         request: &DescribeProducersRequest,
     ) -> CompleteDescribeProducersResponse {

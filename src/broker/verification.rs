@@ -28,7 +28,7 @@ use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::coordinator::Requester;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{CallId, NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::ApiKey;
@@ -56,16 +56,22 @@ const KNOWS_ABORTABLE: i16 = 11;
 const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// The partitions of a Produce or TxnOffsetCommit request that the broker has rejected, each with its error code.
-type Refused = Vec<(TopicPartition, KafkaError)>;
+type Refused<E> = Vec<(TopicPartition, E)>;
 
 /// A request that is waiting for the verification of its transaction.
 #[derive(Clone, Debug)]
 pub(super) enum HeldRequest {
     /// A Produce request that is waiting for transaction verification. `invalid` lists the request's partitions that
     /// the broker rejected before the verification started.
-    Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest, invalid: Refused },
+    Produce {
+        reply_to: ReplyTo,
+        from: NodeId,
+        version: i16,
+        request: ProduceRequest,
+        invalid: Refused<ErrorCode>,
+    },
     /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
-    Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused },
+    Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused<KafkaError> },
 }
 
 impl HeldRequest {
@@ -182,7 +188,7 @@ impl DataPlane {
                 for (partition, _) in &request.partitions {
                     if !self.replicas.partition(*partition).is_some_and(|replica| replica.is_leader()) {
                         let unknown = self.replicas.check_exists(*partition).err();
-                        invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower)));
+                        invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower).into()));
                     }
                 }
                 let held = HeldRequest::Produce { reply_to, from, version, request, invalid };
@@ -385,7 +391,8 @@ impl DataPlane {
         }
         match held {
             HeldRequest::Produce { reply_to, from, version, request, invalid } => {
-                refused.extend(invalid);
+                let unverified = refused.into_iter().map(|(partition, error)| (partition, error.into()));
+                let refused = unverified.chain(invalid).collect();
                 self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
             }
             HeldRequest::Offsets { requester, request, unknown } => {

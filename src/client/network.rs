@@ -31,7 +31,7 @@ use super::backoff::ExponentialBackoff;
 use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
 use super::metadata::Metadata;
 use crate::config::{ConsumerConfig, ProducerConfig};
-use crate::era::Era;
+use crate::era::{Era, Release};
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input};
@@ -223,6 +223,11 @@ impl NetworkClient {
     /// itself closed the connection after a timeout.
     pub fn next_loss(&mut self) -> Option<(CallId, bool)> {
         self.lost.pop_front()
+    }
+
+    /// Returns the Kafka release of this client.
+    pub(crate) fn release(&self) -> Release {
+        self.era.release
     }
 
     /// Returns this client's settings for the behaviours that differ between Kafka releases.

@@ -334,8 +334,8 @@ mod tests {
             adding: vec![BrokerId(1)],
             removing: vec![BrokerId(2)],
         };
-        let settled = ReplicaAssignment { replicas: vec![BrokerId(3)], ..ReplicaAssignment::default() };
-        let topic = ZnodeData::Topic(Arc::new(BTreeMap::from([(0, moving), (1, settled)])));
+        let stable = ReplicaAssignment { replicas: vec![BrokerId(3)], ..ReplicaAssignment::default() };
+        let topic = ZnodeData::Topic(Arc::new(BTreeMap::from([(0, moving), (1, stable)])));
         let partitions = "\"partitions\":{\"0\":[1,2],\"1\":[3]}";
         let rest = "\"adding_replicas\":{\"0\":[1]},\"removing_replicas\":{\"0\":[2]}";
         for (release, expected) in [

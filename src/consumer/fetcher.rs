@@ -27,7 +27,7 @@ use super::subscription_state::{AssignedPartition, End, FetchState, Position};
 use super::{Consumer, PendingCall, Purpose};
 use crate::client::{FetchSessionHandler, Leader, Metadata, Readiness};
 use crate::command::Delivery;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::compression::CompressionType;
@@ -139,13 +139,14 @@ impl Consumer {
     pub(super) fn on_fetch_response(
         &mut self,
         pending: PendingCall,
-        response: FetchResponse,
+        mut response: FetchResponse,
         env: &mut Env<'_>,
     ) {
         if session_with(&mut self.sessions, pending.node).on_response(&response) {
             self.subscriptions.fetch_answered(pending.call);
-            for fetched in response.partitions {
-                self.on_fetched(pending.call, pending.broker, fetched, env);
+            for fetched in std::mem::take(&mut response.partitions) {
+                let error = response.error_of(&fetched);
+                self.on_fetched(pending.call, pending.broker, fetched, error, env);
             }
         }
         self.forget_fetch(pending.call);
@@ -168,12 +169,19 @@ impl Consumer {
     }
 
     /// Handles one partition of a Fetch response.
-    fn on_fetched(&mut self, call: CallId, broker: BrokerId, fetched: FetchedPartition, env: &mut Env<'_>) {
+    fn on_fetched(
+        &mut self,
+        call: CallId,
+        broker: BrokerId,
+        fetched: FetchedPartition,
+        error: Option<ErrorCode>,
+        env: &mut Env<'_>,
+    ) {
         let Some(assigned) = self.subscriptions.find(fetched.partition) else { return };
         let asked = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);
         let Some(fetch_offset) = asked.map(|(_, offset)| *offset) else { return };
         let FetchState::Fetching(position) = assigned.state else { return };
-        if let Some(error) = fetched.error {
+        if let Some(error) = error {
             self.on_fetch_refused(fetched, error, fetch_offset, position, env);
         } else if position.offset == fetch_offset {
             self.take_records(fetched, position, broker, env);
@@ -258,7 +266,7 @@ impl Consumer {
     fn on_fetch_refused(
         &mut self,
         fetched: FetchedPartition,
-        error: KafkaError,
+        code: ErrorCode,
         fetch_offset: Offset,
         position: Position,
         env: &mut Env<'_>,
@@ -269,11 +277,11 @@ impl Consumer {
             .subscriptions
             .find(partition)
             .expect("the caller has checked that the partition is assigned");
-        if assigned.refused.replace(error) != Some(error) {
-            let offset = fetch_offset;
+        if assigned.refused.replace(code) != Some(code) {
+            let (offset, error) = (fetch_offset, code.closest());
             env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
         }
-        match error {
+        match code {
             _ if self.planted.resets_on_any_refusal() => {
                 assigned.transition(FetchState::AwaitReset {
                     to: End::Earliest,
@@ -283,9 +291,9 @@ impl Consumer {
             }
             // A follower has returned OFFSET_OUT_OF_RANGE, but may only lack records that the leader has. Fetch from
             // the leader before resetting the position.
-            KafkaError::OffsetOutOfRange if assigned.preferred_replica.take().is_some() => {}
-            KafkaError::OffsetOutOfRange if fetch_offset != position.offset => {}
-            KafkaError::OffsetOutOfRange => {
+            ErrorCode::OFFSET_OUT_OF_RANGE if assigned.preferred_replica.take().is_some() => {}
+            ErrorCode::OFFSET_OUT_OF_RANGE if fetch_offset != position.offset => {}
+            ErrorCode::OFFSET_OUT_OF_RANGE => {
                 if !assigned.reset_by_policy(policy) {
                     let position = position.offset;
                     env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));
@@ -293,7 +301,7 @@ impl Consumer {
             }
             // Retry without a metadata update. UNKNOWN_LEADER_EPOCH means that the broker does not know the consumer's
             // leader epoch yet, but will learn it soon.
-            KafkaError::UnknownLeaderEpoch | KafkaError::UnknownServerError => {}
+            ErrorCode::UNKNOWN_LEADER_EPOCH | ErrorCode::UNKNOWN_SERVER_ERROR => {}
             _ => {
                 if self.era.rules.preferred_replica.is_given_up() {
                     assigned.preferred_replica = None;

@@ -16,10 +16,10 @@ use super::{KafkaController, PartitionStep, PendingResponse, Step};
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
-use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsResponse;
+
 use crate::messages::complete_alter_partition_reassignments::CompleteAlterPartitionReassignmentsResponse;
-use crate::messages::complete_elect_leaders::{CompleteElectLeadersResponse, PartitionResults, first_error};
-use crate::messages::elect_leaders::ElectLeadersResponse;
+use crate::messages::complete_elect_leaders::{CompleteElectLeadersResponse, PartitionResults};
+
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
@@ -41,8 +41,6 @@ pub(super) enum AdminStep {
 #[derive(Clone, Debug)]
 pub(super) struct Elections {
     unclean: bool,
-    /// Whether the response must have a result for each partition, as a real client expects.
-    is_complete_form: bool,
     /// The partitions for which the controller runs an election.
     electable: Vec<TopicPartition>,
     /// The errors of the partitions that the controller rejected before the elections.
@@ -53,21 +51,11 @@ impl KafkaController {
     /// Runs the next step of an admin request.
     pub(super) fn admin(&mut self, step: AdminStep, w: &mut Work<'_, '_>) {
         match step {
-            AdminStep::Begin(Request::ElectLeaders(request)) => {
-                self.elect_leaders(Some(request.partitions), request.unclean, false);
-            }
             AdminStep::Begin(Request::CompleteElectLeaders(request)) => {
-                self.elect_leaders(request.partitions, request.unclean, true);
-            }
-            AdminStep::Begin(Request::AlterPartitionReassignments(request)) => {
-                self.alter_reassignments(request.partitions, |results| {
-                    AlterPartitionReassignmentsResponse { outcome: first_error(results) }.into()
-                });
+                self.elect_leaders(request.partitions, request.unclean)
             }
             AdminStep::Begin(Request::CompleteAlterPartitionReassignments(request)) => {
-                self.alter_reassignments(request.partitions, |partitions| {
-                    CompleteAlterPartitionReassignmentsResponse { partitions }.into()
-                });
+                self.alter_reassignments(request.partitions)
             }
             AdminStep::Begin(Request::ListPartitionReassignments(_)) => {
                 let outcome = Ok(self.moves());
@@ -75,22 +63,19 @@ impl KafkaController {
                 self.next(vec![Step::Admin(AdminStep::Answer(answer.into()))]);
             }
             AdminStep::Begin(other) => unreachable!("{:?} is not a controller API", other.api()),
-            AdminStep::Elected(Elections { unclean, is_complete_form, electable, refused }) => {
+            AdminStep::Elected(Elections { unclean, electable, refused }) => {
                 let elected = electable
                     .into_iter()
                     .map(|partition| (partition, self.election_result(partition, unclean)));
                 let partitions: PartitionResults = refused.into_iter().chain(elected).collect();
-                let answer = match is_complete_form {
-                    true => CompleteElectLeadersResponse { partitions }.into(),
-                    false => ElectLeadersResponse { outcome: first_error(partitions) }.into(),
-                };
+                let answer = CompleteElectLeadersResponse { partitions }.into();
                 self.next(vec![Step::Admin(AdminStep::Answer(answer))]);
             }
             AdminStep::Answer(response) => {
-                let Some(PendingResponse::Admin(reply_to, _)) = self.pending_response.take() else {
+                let Some(PendingResponse::Admin(reply_to, _, form)) = self.pending_response.take() else {
                     unreachable!("an admin request gets exactly one response")
                 };
-                w.env.reply(reply_to, response);
+                w.env.reply(reply_to, response.in_form(form));
             }
         }
     }
@@ -105,7 +90,7 @@ impl KafkaController {
     }
 
     /// Elects leaders for the `named` partitions, or with `None`, for all partitions that need an election.
-    fn elect_leaders(&mut self, named: Option<Vec<TopicPartition>>, unclean: bool, is_complete_form: bool) {
+    fn elect_leaders(&mut self, named: Option<Vec<TopicPartition>>, unclean: bool) {
         let is_for_all = named.is_none();
         let (mut electable, mut refused) = (Vec::new(), Vec::new());
         for partition in named.unwrap_or_else(|| self.context.assignments.keys().copied().collect()) {
@@ -131,7 +116,7 @@ impl KafkaController {
                 PartitionState::OnlinePartition,
                 strategy,
             )),
-            Step::Admin(AdminStep::Elected(Elections { unclean, is_complete_form, electable, refused })),
+            Step::Admin(AdminStep::Elected(Elections { unclean, electable, refused })),
         ]);
     }
 
@@ -148,13 +133,8 @@ impl KafkaController {
         refuse(error, format!("Failed to elect leader for partition {partition} under strategy {strategy}"))
     }
 
-    /// Starts and cancels reassignments (`processApiPartitionReassignment`). `response` builds the response from the
-    /// result for each partition.
-    fn alter_reassignments(
-        &mut self,
-        targets: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
-        response: fn(PartitionResults) -> Response,
-    ) {
+    /// Starts and cancels reassignments (`processApiPartitionReassignment`).
+    fn alter_reassignments(&mut self, targets: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>) {
         let (mut steps, mut results) = (Vec::new(), Vec::new());
         for (partition, target) in targets {
             let target = match target {
@@ -169,7 +149,8 @@ impl KafkaController {
             });
             results.push((partition, result));
         }
-        steps.push(Step::Admin(AdminStep::Answer(response(results))));
+        let response = CompleteAlterPartitionReassignmentsResponse { partitions: results };
+        steps.push(Step::Admin(AdminStep::Answer(response.into())));
         self.next(steps);
     }
 

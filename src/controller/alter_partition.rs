@@ -14,7 +14,7 @@
 
 use super::calls::Work;
 use super::{KafkaController, MetadataScope, PendingResponse, ReassignmentStep, Step};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
@@ -44,7 +44,7 @@ pub(super) enum AlterPartitionStep {
 
 /// The results that the controller has collected so far for an AlterPartition response. There is one entry for each
 /// partition in the request. The entry has `None` until that partition's result is known.
-pub(super) type Answers = Vec<(TopicPartition, Option<Result<AlteredPartition, KafkaError>>)>;
+pub(super) type Answers = Vec<(TopicPartition, Option<Result<AlteredPartition, ErrorCode>>)>;
 
 /// Responds to an AlterPartition request with NOT_CONTROLLER.
 pub(super) fn refuse_not_controller(reply_to: ReplyTo, env: &mut Env<'_>) {
@@ -59,12 +59,10 @@ pub(super) fn refuse_failed(reply_to: ReplyTo, env: &mut Env<'_>) {
 /// Responds to an AlterPartition request whose writes were interrupted by session expiry. Each partition that was being
 /// written fails with UNKNOWN_SERVER_ERROR.
 pub(super) fn respond_to_interrupted_writes(reply_to: ReplyTo, answers: Answers, env: &mut Env<'_>) {
-    let failed = Err(KafkaError::UnknownServerError);
-    let partitions = answers
-        .into_iter()
-        .map(|(partition, answer)| (partition, answer.unwrap_or_else(|| failed.clone())))
-        .collect();
-    env.reply(reply_to, AlterPartitionResponse { error: None, partitions }.into());
+    let failed = Err(ErrorCode::UNKNOWN_SERVER_ERROR);
+    let results =
+        answers.into_iter().map(|(partition, answer)| (partition, answer.unwrap_or_else(|| failed.clone())));
+    env.reply(reply_to, AlterPartitionResponse::of(results));
 }
 
 fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
@@ -73,7 +71,7 @@ fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
 
 fn decide(answers: &mut Answers, partition: TopicPartition, answer: Result<AlteredPartition, KafkaError>) {
     let open = answers.iter_mut().find(|(known, _)| *known == partition);
-    open.expect("every ISR change has an entry in the response").1 = Some(answer);
+    open.expect("every ISR change has an entry in the response").1 = Some(answer.map_err(ErrorCode::from));
 }
 
 fn altered(state: &PartitionState, zk_version: ZkVersion) -> AlteredPartition {
@@ -122,7 +120,6 @@ impl KafkaController {
         let mut answers = Answers::new();
         let mut changes = Vec::new();
         for change in request.partitions {
-            // If an ISR change refers to a deleted topic, Kafka responds with UNKNOWN_TOPIC_ID.
             let current_id = self.context.topic_ids.get(&change.partition.topic);
             let is_current = change.topic_id.is_none_or(|id| Some(&id) == current_id);
             let held = self.context.leadership.get(&change.partition).filter(|_| is_current);
@@ -139,7 +136,8 @@ impl KafkaController {
                 verdict => verdict,
             };
             let answer = match verdict {
-                Verdict::Refuse(error) => Some(Err(error)),
+                Verdict::Refuse(_) if !is_current => Some(Err(ErrorCode::UNKNOWN_TOPIC_ID)),
+                Verdict::Refuse(error) => Some(Err(error.into())),
                 Verdict::AlreadySo => held.map(|(state, version)| Ok(altered(state, version))),
                 Verdict::Write => None,
             };
@@ -232,7 +230,7 @@ impl KafkaController {
             .filter(|(partition, answer)| answer.is_ok() && moved(partition))
             .map(|(partition, _)| Step::Reassignment(ReassignmentStep::MaybeComplete(*partition)))
             .collect();
-        w.env.reply(reply_to, AlterPartitionResponse { error: None, partitions }.into());
+        w.env.reply(reply_to, AlterPartitionResponse::of(partitions));
         self.next(steps);
     }
 }

@@ -272,7 +272,7 @@ impl KafkaController {
         request: &Request,
         response: Response,
     ) -> Option<Event> {
-        match (request, response) {
+        match (request, response.into_parts().0) {
             (_, Response::LeaderAndIsr(response)) if response.error.is_none() => {
                 let failed =
                     |(_, error): &(_, Option<KafkaError>)| *error == Some(KafkaError::KafkaStorageError);

@@ -35,7 +35,7 @@ impl Broker {
         }
     }
 
-    fn told(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
+    fn received(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
         let Broker { session, controller, .. } = self;
         for event in events {
             match event {
@@ -109,7 +109,7 @@ impl Node for Broker {
             }
             other => panic!("{other:?}"),
         };
-        self.told(events, env);
+        self.received(events, env);
         self.answer_control_requests(env);
     }
 

@@ -157,9 +157,9 @@ fn controlled_shutdown(on: &ElectionInput<'_>, rules: &Rules) -> Elected {
     let Some(leader) = on.assignment.iter().find(stays) else {
         return Elected::Failed("no other replica in the ISR is online");
     };
-    let told_too = rules.leaving_leader.is_told();
+    let includes_leaving = rules.leaving_leader.is_told();
     let is_told =
-        |replica: &BrokerId| on.online.contains(replica) || told_too && on.leaving.contains(replica);
+        |replica: &BrokerId| on.online.contains(replica) || includes_leaving && on.leaving.contains(replica);
     Elected::Leader {
         leader: *leader,
         isr: on.isr.iter().copied().filter(|member| !on.leaving.contains(member)).collect(),

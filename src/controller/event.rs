@@ -4,10 +4,10 @@
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic, TopicPartition};
-use crate::messages::Request;
 use crate::messages::alter_partition::AlterPartitionRequest;
 use crate::messages::controlled_shutdown::ControlledShutdownRequest;
 use crate::messages::zookeeper::{WatchEvent, WatchKind};
+use crate::messages::{ApiKey, Request};
 use crate::node::ReplyTo;
 use crate::zookeeper::znode;
 
@@ -135,14 +135,12 @@ impl Event {
             Event::TopicUncleanElectionEnable(_) => &[(V0_10, "TopicUncleanLeaderElectionEnable")],
             Event::ControlledShutdown { .. } => &[(V0_10, "ControlledShutdown")],
             Event::AlterPartition { .. } => &[(V0_10, "AlterIsrReceived"), (V3_2, "AlterPartitionReceived")],
-            Event::Admin { request: Request::ElectLeaders(_) | Request::CompleteElectLeaders(_), .. } => {
+            Event::Admin { request, .. } if request.api() == ApiKey::ElectLeaders => {
                 &[(V0_10, "ReplicaLeaderElection")]
             }
-            Event::Admin {
-                request:
-                    Request::AlterPartitionReassignments(_) | Request::CompleteAlterPartitionReassignments(_),
-                ..
-            } => &[(V0_10, "ApiPartitionReassignment")],
+            Event::Admin { request, .. } if request.api() == ApiKey::AlterPartitionReassignments => {
+                &[(V0_10, "ApiPartitionReassignment")]
+            }
             Event::Admin { .. } => &[(V0_10, "ListPartitionReassignments")],
             Event::LeaderAndIsrResponseReceived { .. } => &[(V0_10, "LeaderAndIsrResponseReceived")],
             Event::TopicDeletionStopReplicaResponse { .. } => &[

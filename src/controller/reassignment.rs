@@ -126,15 +126,15 @@ impl KafkaController {
             }
             ReassignmentStep::Checked(moving) => self.checked(moving, &outcome[0]),
             ReassignmentStep::Wait(moving) => self.start_new_replicas(moving),
-            ReassignmentStep::RaiseEpoch(partition, assignment, told) => {
+            ReassignmentStep::RaiseEpoch(partition, assignment, recipients) => {
                 let read = vec![self.read_state(partition)];
-                self.submit(read, then(ReassignmentStep::EpochRead(partition, assignment, told)), w);
+                self.submit(read, then(ReassignmentStep::EpochRead(partition, assignment, recipients)), w);
             }
-            ReassignmentStep::EpochRead(partition, assignment, told) => {
-                self.epoch_read(partition, assignment, told, &outcome[0], w);
+            ReassignmentStep::EpochRead(partition, assignment, recipients) => {
+                self.epoch_read(partition, assignment, recipients, &outcome[0], w);
             }
-            ReassignmentStep::EpochRaised(decision, assignment, told) => {
-                self.epoch_raised(decision, assignment, told, &outcome[0], w);
+            ReassignmentStep::EpochRaised(decision, assignment, recipients) => {
+                self.epoch_raised(decision, assignment, recipients, &outcome[0], w);
             }
             ReassignmentStep::MoveLeader(moving) => self.move_leader(moving),
             ReassignmentStep::WriteTarget(moving) => {
@@ -281,10 +281,10 @@ impl KafkaController {
     fn start_new_replicas(&mut self, reassignment: ActiveReassignment) {
         let rule = self.era.rules.reassignment;
         let ActiveReassignment { partition, before, moving, target, .. } = reassignment;
-        let told = rule.told_at_start(&moving);
+        let recipients = rule.told_at_start(&moving);
         let new = on(partition, rule.to_start(&before, &moving, &target));
         self.next(vec![
-            Step::Reassignment(ReassignmentStep::RaiseEpoch(partition, moving, told)),
+            Step::Reassignment(ReassignmentStep::RaiseEpoch(partition, moving, recipients)),
             Step::Replicas(ReplicaStep::Change(new, ReplicaState::NewReplica)),
         ]);
     }
@@ -318,8 +318,8 @@ impl KafkaController {
             .leader(partition)
             .is_some_and(|leader| target.contains(&leader) && self.context.is_online(leader, partition));
         self.next(vec![if stays {
-            let told = self.era.rules.reassignment.told_at_end(&moving, &target);
-            Step::Reassignment(ReassignmentStep::RaiseEpoch(partition, assignment, told))
+            let recipients = self.era.rules.reassignment.told_at_end(&moving, &target);
+            Step::Reassignment(ReassignmentStep::RaiseEpoch(partition, assignment, recipients))
         } else {
             let strategy = Some(Strategy::Reassignment);
             let change = PartitionStep::Change(vec![partition], PartitionState::OnlinePartition, strategy);
@@ -333,7 +333,7 @@ impl KafkaController {
         &mut self,
         partition: TopicPartition,
         assignment: ReplicaAssignment,
-        told: Told,
+        recipients: Told,
         read: &Result<OpResult, ZkError>,
         w: &mut Work<'_, '_>,
     ) {
@@ -354,14 +354,18 @@ impl KafkaController {
             unclean: false,
         };
         let write = vec![decision.write()];
-        self.write(write, Step::Reassignment(ReassignmentStep::EpochRaised(decision, assignment, told)), w);
+        self.write(
+            write,
+            Step::Reassignment(ReassignmentStep::EpochRaised(decision, assignment, recipients)),
+            w,
+        );
     }
 
     fn epoch_raised(
         &mut self,
         decision: LeaderAndIsrUpdate,
         assignment: ReplicaAssignment,
-        told: Told,
+        recipients: Told,
         result: &Result<OpResult, ZkError>,
         w: &mut Work<'_, '_>,
     ) {
@@ -373,7 +377,7 @@ impl KafkaController {
                 if let Some(before) = before.filter(|_| self.era.rules.moving_epoch.is_outdated()) {
                     self.context.metadata_epochs.insert(partition, before);
                 }
-                for (brokers, is_new) in &told {
+                for (brokers, is_new) in &recipients {
                     self.batch.add_leader_and_isr(&self.context, brokers, partition, &assignment, *is_new);
                 }
                 self.send_requests(w);
@@ -382,7 +386,7 @@ impl KafkaController {
             Err(error) => {
                 self.write_refused(&znode::state_path(partition), *error, w);
                 if *error == ZkError::BadVersion {
-                    let again = ReassignmentStep::RaiseEpoch(partition, assignment, told);
+                    let again = ReassignmentStep::RaiseEpoch(partition, assignment, recipients);
                     self.next(vec![Step::Reassignment(again)]);
                 } else {
                     self.abort_reassignment(partition);

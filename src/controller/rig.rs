@@ -163,7 +163,7 @@ impl Rig {
     }
 
     /// Runs the controller until all its outputs are processed and ZooKeeper has nothing left to deliver.
-    pub fn settle(&mut self) {
+    pub fn run_until_idle(&mut self) {
         let mut steps = 0;
         while self.step() {
             steps += 1;
@@ -218,7 +218,7 @@ impl Rig {
     /// Starts the controller, runs it until it is idle, and clears the recorded output.
     pub fn started(mut self) -> Rig {
         self.with(|controller, zk, env| controller.enqueue(Event::Startup, zk, env));
-        self.settle();
+        self.run_until_idle();
         assert!(self.controller.is_active());
         self.clear();
         self

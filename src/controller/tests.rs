@@ -32,7 +32,7 @@ fn the_first_controller_gets_epoch_1_and_initializes_new_partitions() {
         let mut rig = Rig::new(era, 3);
         rig.assign("t", &[&[2, 3], &[3, 1]]);
         rig.with(|controller, zk, env| controller.enqueue(Event::Startup, zk, env));
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.controller.active_epoch(), Some(ControllerEpoch(1)), "{era}");
         let epoch = ZnodeData::ControllerEpoch(ControllerEpoch(1));
         assert_eq!(rig.zk.get("/controller_epoch"), Some(&epoch), "{era}");
@@ -46,9 +46,9 @@ fn the_first_controller_gets_epoch_1_and_initializes_new_partitions() {
 
         rig.clear();
         rig.assign("u", &[&[1, 2]]);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("u-0"), "1 e0 [1, 2] c1", "{era}");
-        let told: Vec<(i32, bool)> = rig
+        let received: Vec<(i32, bool)> = rig
             .sent
             .iter()
             .filter_map(|(to, _, request)| match request {
@@ -57,7 +57,7 @@ fn the_first_controller_gets_epoch_1_and_initializes_new_partitions() {
             })
             .collect();
         let carries_new = ApiKey::LeaderAndIsr.newest_version(rig.era.release) >= Some(1);
-        assert_eq!(told, [(1, carries_new), (2, carries_new)], "{era}");
+        assert_eq!(received, [(1, carries_new), (2, carries_new)], "{era}");
         assert_eq!(apis(&rig, 3), ["UpdateMetadata"], "{era}");
     }
 }
@@ -69,7 +69,7 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
         rig.assign("t", &[&[2, 3], &[3, 2]]);
         let mut rig = rig.started();
         rig.unregister(2);
-        rig.settle();
+        rig.run_until_idle();
         let notes: Vec<String> = rig.notes.iter().filter(|note| !note.starts_with("sent")).cloned().collect();
         let event = if era == "0.10.2" { "event BrokerChangeListener" } else { "event BrokerChange" };
         let expected = [
@@ -98,7 +98,7 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
         // Restart the failed broker 2. The controller must send it UpdateMetadata first, and then LeaderAndIsr.
         rig.clear();
         rig.register(2);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(apis(&rig, 2)[..2], ["UpdateMetadata", "LeaderAndIsr"], "{era}");
         assert!(written(&rig.notes).is_empty(), "{era}");
     }
@@ -148,7 +148,7 @@ fn the_partition_state_after_the_last_isr_member_fails() {
         }
         let mut rig = rig.started();
         rig.unregister(2);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), state, "{era} unclean {unclean}, 3 alive {alive}");
     }
 }
@@ -161,14 +161,14 @@ fn unclean_election_set_at_run_time_acts_at_once_from_2_1() {
         rig.found("t-0", 2, 0, &[2]);
         let mut rig = rig.started();
         rig.unregister(2);
-        rig.settle();
+        rig.run_until_idle();
         rig.configure("t", "unclean.leader.election.enable", "true");
         let at_once = rig.era.rules.unclean_setting.elects_at_once();
         if at_once {
             let event = Event::TopicUncleanElectionEnable(Topic::new("t"));
             rig.with(|controller, zk, env| controller.enqueue(event, zk, env));
         }
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), state, "{era}");
     }
 }
@@ -177,7 +177,7 @@ fn shut_down(rig: &mut Rig, broker: i32) -> ControlledShutdownResponse {
     let request = ControlledShutdownRequest { broker: BrokerId(broker), broker_epoch: None };
     let event = Event::ControlledShutdown { request, reply_to: REPLY };
     rig.with(|controller, zk, env| controller.enqueue(event, zk, env));
-    rig.settle();
+    rig.run_until_idle();
     match rig.replies.pop() {
         Some(Response::ControlledShutdown(response)) => response,
         other => panic!("{other:?}"),
@@ -195,8 +195,8 @@ fn a_controlled_shutdown_moves_leaders_and_takes_followers_out() {
         assert_eq!(rig.state("t-0"), "3 e1 [3] c1", "{era}");
         assert_eq!(rig.state("t-1"), "3 e1 [3] c1", "{era}");
         assert_eq!(rig.state("t-2"), "2 e0 [2] c1", "{era}");
-        let told = apis(&rig, 2).contains(&"LeaderAndIsr");
-        assert_eq!(told, !["1.1", "2.0"].contains(&era), "{era}: KAFKA-7482");
+        let received = apis(&rig, 2).contains(&"LeaderAndIsr");
+        assert_eq!(received, !["1.1", "2.0"].contains(&era), "{era}: KAFKA-7482");
         assert!(apis(&rig, 2).contains(&"StopReplica"), "{era}");
 
         rig.clear();
@@ -220,7 +220,7 @@ fn an_isr_change_between_read_and_write_makes_the_election_retry() {
         // ZooKeeper, but before the controller writes the new state.
         let Some(Delivery::Answer(..)) = rig.zk.deliveries.front() else { panic!("it waits") };
         rig.found("t-0", 2, 0, &[2, 4]);
-        rig.settle();
+        rig.run_until_idle();
         let refused = "write to znode /brokers/topics/t/partitions/0/state failed: BadVersion".to_owned();
         assert!(rig.notes.contains(&refused), "{era}: {:#?}", rig.notes);
         assert_eq!(rig.state("t-0"), "4 e1 [4] c1", "{era}");
@@ -245,7 +245,7 @@ fn a_deposed_controller_is_stopped_by_its_epoch_from_2_1() {
         rig.unregister(2);
         rig.until("t-0 OnlinePartition -> OfflinePartition");
         usurp(&mut rig);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), state, "{era}");
         assert!(rig.notes.contains(&"resigned c1".to_owned()), "{era}");
         assert!(rig.notes.contains(&"follows 2".to_owned()), "{era}");
@@ -262,14 +262,14 @@ fn an_expired_session_drains_the_queue_until_1_0_and_clears_it_from_1_1() {
         rig.unregister(2);
         rig.until("t-0 OnlinePartition -> OfflinePartition");
         rig.zk.expire();
-        rig.settle();
+        rig.run_until_idle();
         rig.with(|controller, zk, env| controller.session_expired(zk, env));
-        rig.settle();
+        rig.run_until_idle();
         let (broker, timestamp) = (BrokerId(3), crate::time::Timestamp(0));
         rig.zk.put("/controller", ZnodeData::Controller { broker, timestamp });
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(2)));
         rig.with(|controller, zk, env| controller.new_session(zk, env));
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), state, "{era}");
         assert_eq!(rig.controller.active_epoch(), None, "{era}");
         assert!(rig.notes.contains(&"resigned c1".to_owned()), "{era}");
@@ -281,7 +281,7 @@ fn deleting_the_controller_znode_starts_a_new_election() {
     for era in ERAS {
         let mut rig = Rig::new(era, 3).started();
         rig.zk.remove("/controller");
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.controller.active_epoch(), Some(ControllerEpoch(2)), "{era}");
         let event = if era == "0.10.2" { "event LeaderChangeListener" } else { "event Reelect" };
         assert_eq!(rig.notes[..3], [event, "resigned c1", "elected c2"], "{era}");
@@ -299,11 +299,11 @@ fn a_broker_that_loses_the_election_keeps_watching() {
         let (broker, timestamp) = (BrokerId(2), crate::time::Timestamp(0));
         rig.zk.put("/controller", ZnodeData::Controller { broker, timestamp });
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(2)));
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.controller.active_epoch(), None, "{era}");
         assert!(rig.notes.contains(&"follows 2".to_owned()), "{era}");
         rig.zk.remove("/controller");
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.controller.active_epoch(), Some(ControllerEpoch(3)), "{era}");
     }
 }
@@ -316,7 +316,7 @@ fn a_bounce_is_seen_from_2_2_on() {
         let mut rig = rig.started();
         rig.unregister(2);
         rig.register(2);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), state, "{era}");
         let again = apis(&rig, 2).contains(&"LeaderAndIsr");
         assert_eq!(again, era != "2.1", "{era}: else it stays idle");
@@ -326,7 +326,7 @@ fn a_bounce_is_seen_from_2_2_on() {
 fn elect_preferred(rig: &mut Rig, partitions: &[&str]) {
     let partitions: Vec<TopicPartition> = partitions.iter().map(|partition| tp(partition)).collect();
     rig.zk.put(znode::PREFERRED_REPLICA_ELECTION, ZnodeData::PreferredReplicaElection(partitions.into()));
-    rig.settle();
+    rig.run_until_idle();
 }
 
 #[test]
@@ -371,7 +371,7 @@ fn the_balance_is_restored_five_seconds_after_an_election() {
         assert_eq!(rig.controller.deadline(), Some(elected_at + Micros::from_millis(5_000)), "{era}");
         rig.now = rig.controller.deadline().expect("a rebalance");
         rig.with(|controller, zk, env| controller.on_timers(zk, env));
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), "2 e1 [3, 2] c1", "{era}");
         assert_eq!(rig.state("t-1"), "3 e0 [3] c0", "{era}");
         assert_eq!(rig.controller.deadline(), Some(rig.now + Micros::from_millis(300_000)), "{era}");
@@ -381,7 +381,7 @@ fn the_balance_is_restored_five_seconds_after_an_election() {
 fn reassign(rig: &mut Rig, partition: &str, target: &[i32]) {
     let targets = BTreeMap::from([(tp(partition), ids(target))]);
     rig.zk.put(znode::REASSIGN_PARTITIONS, ZnodeData::ReassignPartitions(Arc::new(targets)));
-    rig.settle();
+    rig.run_until_idle();
 }
 
 fn assigned(rig: &Rig, partition: &str) -> (Vec<i32>, Vec<i32>, Vec<i32>) {
@@ -418,7 +418,7 @@ fn alter(
     };
     let event = Event::AlterPartition { request, reply_to: REPLY };
     rig.with(|controller, zk, env| controller.enqueue(event, zk, env));
-    rig.settle();
+    rig.run_until_idle();
     match rig.replies.pop() {
         Some(Response::AlterPartition(response)) => response,
         other => panic!("{other:?}"),
@@ -445,7 +445,7 @@ fn a_partition_moves_from_1_2_to_2_3_in_three_epochs() {
             assert!(response.partitions[0].1.is_ok(), "{era}: {response:?}");
         } else {
             rig.found("t-0", 1, 1, &[1, 2, 3]);
-            rig.settle();
+            rig.run_until_idle();
         }
         assert_eq!(rig.state("t-0"), "2 e3 [2, 3] c1", "{era}");
         assert_eq!(assigned(&rig, "t-0"), (vec![2, 3], vec![], vec![]), "{era}");
@@ -470,7 +470,7 @@ fn a_new_controller_resumes_a_reassignment() {
         let mut rig = rig.started();
         reassign(&mut rig, "t-0", &[2, 3]);
         rig.zk.remove("/controller");
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.controller.active_epoch(), Some(ControllerEpoch(2)));
         assert_eq!(rig.state("t-0"), "1 e2 [1, 2] c2", "{era}: another epoch");
         let alters = ["2.8"].contains(&era);
@@ -478,7 +478,7 @@ fn a_new_controller_resumes_a_reassignment() {
             alter(&mut rig, 1, "t-0", 2, 2, &[1, 2, 3]);
         } else {
             rig.found("t-0", 1, 2, &[1, 2, 3]);
-            rig.settle();
+            rig.run_until_idle();
         }
         assert_eq!(rig.state("t-0"), "2 e4 [2, 3] c2", "{era}");
         assert_eq!(assigned(&rig, "t-0"), (vec![2, 3], vec![], vec![]), "{era}");
@@ -496,9 +496,9 @@ fn a_reassignment_of_a_deleted_topic_is_not_resumed() {
         // The restart of broker 2 resumes the deletion, and the restart of broker 3 resumes the reassignment.
         for broker in [2, 3] {
             rig.unregister(broker);
-            rig.settle();
+            rig.run_until_idle();
             rig.register(broker);
-            rig.settle();
+            rig.run_until_idle();
             assert!(rig.zk.get("/brokers/topics/t").is_none(), "{era}: {:#?}", rig.notes);
             assert_eq!(rig.controller.context.being_reassigned.len(), kept, "{era}");
         }
@@ -535,7 +535,7 @@ fn alter_partition() {
         assert_eq!(alter(&mut rig, 9, "t-0", 0, 1, &[1]).error, Some(KafkaError::StaleBrokerEpoch), "{era}");
 
         rig.unregister(1);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), "2 e1 [2] c1", "{era}");
         let fenced = alter(&mut rig, 2, "t-0", 0, 2, &[2, 3]).partitions[0].1.clone();
         assert_eq!(fenced, Err(KafkaError::FencedLeaderEpoch), "{era}");
@@ -580,7 +580,7 @@ fn isr_changes_of_leaders_become_metadata() {
         rig.found("t-0", 1, 0, &[1]);
         let news = ZnodeData::IsrChange(vec![tp("t-0")].into());
         rig.zk.put("/isr_change_notification/isr_change_0000000000", news);
-        rig.settle();
+        rig.run_until_idle();
         assert!(rig.zk.children(znode::ISR_CHANGES).is_empty(), "{era}");
         let metadata: Vec<Vec<BrokerId>> = rig
             .sent
@@ -601,18 +601,18 @@ fn a_topic_is_deleted_once_all_its_brokers_are_up() {
         rig.assign("t", &[&[1, 2]]);
         let mut rig = rig.started();
         rig.unregister(2);
-        rig.settle();
+        rig.run_until_idle();
         rig.zk.put("/admin/delete_topics/t", ZnodeData::Empty);
-        rig.settle();
+        rig.run_until_idle();
         assert!(rig.zk.get("/brokers/topics/t").is_some(), "{era}: broker 2 is down");
         rig.register(2);
-        rig.settle();
+        rig.run_until_idle();
         assert!(rig.zk.get("/brokers/topics/t").is_none(), "{era}: {:#?}", rig.notes);
         assert!(rig.zk.children(znode::DELETE_TOPICS).is_empty(), "{era}");
         assert!(rig.controller.context.replica_states.is_empty(), "{era}");
         // Check that a new topic can reuse the name of the deleted topic.
         rig.assign("t", &[&[1, 2]]);
-        rig.settle();
+        rig.run_until_idle();
         assert_eq!(rig.state("t-0"), "1 e0 [1, 2] c1", "{era}");
     }
 }
@@ -629,7 +629,7 @@ fn with_deletion_off_a_topic_is_unmarked_at_once_and_by_a_new_controller() {
             assert!(rig.zk.children(znode::DELETE_TOPICS).is_empty(), "{era}");
             assert_eq!(rig.state("t-0"), "1 e0 [1, 2] c1", "{era}");
             rig.zk.put("/admin/delete_topics/t", ZnodeData::Empty);
-            rig.settle();
+            rig.run_until_idle();
         }
     }
 }
@@ -641,14 +641,14 @@ fn a_failed_log_directory_takes_its_replicas_offline() {
     let mut rig = rig.started();
     rig.silent.insert(BrokerId(2));
     rig.zk.put("/log_dir_event_notification/log_dir_event_0000000000", ZnodeData::LogDirEvent(BrokerId(2)));
-    rig.settle();
+    rig.run_until_idle();
     let (_, call, request) = rig.sent.iter().find(|(to, _, _)| to.0 == 2).expect("it is asked").clone();
     let Request::LeaderAndIsr(request) = request else { panic!("{request:?}") };
     let failed = Some(KafkaError::KafkaStorageError);
     let partitions = request.partitions.iter().map(|one| (one.partition, failed)).collect();
     let response = crate::messages::leader_and_isr::LeaderAndIsrResponse { error: None, partitions };
     rig.answer(call, Ok(response.into()));
-    rig.settle();
+    rig.run_until_idle();
     assert_eq!(rig.state("t-0"), "3 e1 [3] c1");
     assert!(rig.zk.children(znode::LOG_DIR_EVENTS).is_empty());
 }
@@ -660,7 +660,7 @@ fn a_request_is_resent_until_the_broker_responds_or_is_removed() {
     let mut rig = rig.started();
     rig.silent.insert(BrokerId(3));
     rig.unregister(2);
-    rig.settle();
+    rig.run_until_idle();
     let to_3 = |rig: &Rig| -> Vec<(CallId, Request)> {
         let to = rig.sent.iter().filter(|(to, _, _)| to.0 == 3);
         to.map(|(_, call, request)| (*call, request.clone())).collect()
@@ -670,12 +670,12 @@ fn a_request_is_resent_until_the_broker_responds_or_is_removed() {
     assert_eq!(first[0].0.part(), 7);
     rig.answer(first[0].0, Err(Disconnected));
     rig.channel(NodeId(3), ChannelEvent::Disconnected);
-    rig.settle();
+    rig.run_until_idle();
     assert_eq!(to_3(&rig).len(), 1, "it pauses");
     rig.now += Micros::from_millis(100);
     assert_eq!(rig.controller.deadline(), Some(rig.now));
     rig.with(|controller, zk, env| controller.on_timers(zk, env));
-    rig.settle();
+    rig.run_until_idle();
     let sent = to_3(&rig);
     assert_eq!(sent.len(), 2);
     assert_eq!(sent[1].1, first[0].1, "the same request");
@@ -686,11 +686,11 @@ fn a_request_is_resent_until_the_broker_responds_or_is_removed() {
     rig.with(|controller, zk, env| controller.on_timers(zk, env));
     rig.now += Micros::from_millis(100);
     rig.with(|controller, zk, env| controller.on_timers(zk, env));
-    rig.settle();
+    rig.run_until_idle();
     assert_eq!(to_3(&rig).len(), 3);
     // Report a failure of the request that has already timed out. The controller must ignore this late failure.
     rig.answer(sent[1].0, Err(Disconnected));
     rig.unregister(3);
-    rig.settle();
+    rig.run_until_idle();
     assert_eq!(rig.controller.deadline(), None, "its queue went with it");
 }

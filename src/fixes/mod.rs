@@ -9,7 +9,7 @@
 //! 4. the component;
 //! 5. the severity ([`Weight`], 1 to 3);
 //! 6. how the simulator models the fix. This is one of:
-//!    - the names of rules (a rule is a named behaviour that differs between Kafka releases);
+//!    - the names of rules;
 //!    - `settings`, if the fix changed the default of a setting;
 //!    - `code`, if the simulator models the difference between releases without a rule;
 //!    - `-` and a reason ([`WhyNot`]), if the simulator does not model the fix;

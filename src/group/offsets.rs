@@ -155,10 +155,10 @@ impl GroupCoordinator {
             for (partition, committed) in &offsets {
                 group.on_commit_stored(*partition, stored.ok(), committed);
             }
-            let told =
+            let committed =
                 || offsets.iter().map(|(partition, committed)| (*partition, committed.offset)).collect();
             if stored.is_ok() {
-                env.note(|| Note::Group(group.name.clone(), GroupNote::Committed { offsets: told() }));
+                env.note(|| Note::Group(group.name.clone(), GroupNote::Committed { offsets: committed() }));
             }
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();

@@ -523,9 +523,9 @@ fn heartbeats_in_completing_rebalance() {
         let generation = bench.generation();
         for _ in 0..5 {
             for member in &members {
-                let told = bench.heartbeat(member, generation);
+                let returned = bench.heartbeat(member, generation);
                 if bench.coordinator.group(GROUP).is_some_and(|group| group.has(member)) {
-                    assert_eq!(told, error, "{release}");
+                    assert_eq!(returned, error, "{release}");
                 }
             }
             bench.wait(SESSION / 4);
@@ -559,9 +559,9 @@ fn a_member_that_never_syncs_is_removed_from_2_8_1_on() {
             bench.wait(5_000);
         }
         assert_eq!((bench.members().len(), bench.state()), (members, state), "{release}");
-        let told: Vec<_> = bench.synced().into_iter().map(|answer| answer.error).collect();
+        let returned: Vec<_> = bench.synced().into_iter().map(|answer| answer.error).collect();
         let rebalance = Some(KafkaError::RebalanceInProgress);
-        assert_eq!(told, if members == 1 { vec![rebalance] } else { vec![] }, "{release}");
+        assert_eq!(returned, if members == 1 { vec![rebalance] } else { vec![] }, "{release}");
     }
 }
 
@@ -591,14 +591,14 @@ fn a_failed_write_of_the_assignment_starts_a_rebalance() {
 #[test]
 fn the_common_assignor_with_the_most_votes_is_selected() {
     let mut bench = Bench::of("2.8");
-    let wishes =
+    let protocols_of =
         |names: &[&str]| names.iter().map(|name| (Arc::from(*name), Bytes::new())).collect::<Vec<_>>();
     for (client, names) in
         [("a", vec!["range", "sticky"]), ("b", vec!["sticky", "range"]), ("c", vec!["x", "sticky", "range"])]
     {
-        bench.ask(JoinGroupRequest { protocols: wishes(&names), ..join("", client) });
+        bench.ask(JoinGroupRequest { protocols: protocols_of(&names), ..join("", client) });
         let id = bench.joined()[0].member.clone();
-        bench.ask(JoinGroupRequest { protocols: wishes(&names), ..join(&id, client) });
+        bench.ask(JoinGroupRequest { protocols: protocols_of(&names), ..join(&id, client) });
     }
     bench.wait(9_000);
     assert_eq!(bench.coordinator.group(GROUP).expect("a group").protocol.as_deref(), Some("sticky"));

@@ -5,8 +5,10 @@
 //!
 //! Left out: leader recovery state (version 1).
 
+use super::Response;
+use super::error_codes::ErrorCodes;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 
 /// Pairs of a Kafka release and the newest AlterPartition version that it supports. That version also applies to later
@@ -89,6 +91,18 @@ impl AlterPartitionRequest {
 }
 
 impl AlterPartitionResponse {
+    /// Creates the response with the new state or the error of each partition.
+    pub(crate) fn of(
+        results: impl IntoIterator<Item = (TopicPartition, Result<AlteredPartition, ErrorCode>)>,
+    ) -> Response {
+        let mut codes = ErrorCodes::NONE;
+        let results = results.into_iter();
+        let partitions = results
+            .map(|(partition, result)| (partition, result.map_err(|code| codes.store(partition, code))))
+            .collect();
+        Response::with_codes(AlterPartitionResponse { error: None, partitions }, codes)
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 48 * self.partitions.len() as u64

@@ -1,6 +1,5 @@
-//! The error of one resource in a response to a real client (`ApiError`).
+//! The error of one resource in the response to an admin request (`ApiError`).
 
-use crate::command::OperatorError;
 use crate::error::{ErrorCode, KafkaError};
 
 /// An error code with its message.
@@ -18,6 +17,11 @@ impl ApiError {
     pub fn new(code: impl Into<ErrorCode>, message: impl Into<String>) -> ApiError {
         ApiError { code: code.into(), message: Some(message.into()) }
     }
+
+    /// Returns the error for a DeleteTopics request when `delete.topic.enable` is false.
+    pub(crate) fn topic_deletion_disabled() -> ApiError {
+        ApiError::new(ErrorCode::TOPIC_DELETION_DISABLED, "Topic deletion is disabled.")
+    }
 }
 
 impl From<ErrorCode> for ApiError {
@@ -29,14 +33,5 @@ impl From<ErrorCode> for ApiError {
 impl From<KafkaError> for ApiError {
     fn from(error: KafkaError) -> ApiError {
         ErrorCode::from(error).into()
-    }
-}
-
-impl From<OperatorError> for ApiError {
-    fn from(error: OperatorError) -> ApiError {
-        match error == OperatorError::topic_deletion_disabled() {
-            true => ApiError::new(ErrorCode::TOPIC_DELETION_DISABLED, error.message),
-            false => ApiError::new(error.error, error.message),
-        }
     }
 }

@@ -6,11 +6,6 @@ use crate::ids::TopicPartition;
 /// For each partition of an admin request: success, or the error with which the controller rejected the partition.
 pub type PartitionResults = Vec<(TopicPartition, Result<(), OperatorError>)>;
 
-/// Returns the error of the first partition that has one.
-pub(crate) fn first_error(results: PartitionResults) -> Result<(), OperatorError> {
-    results.into_iter().try_for_each(|(_, result)| result)
-}
-
 /// An ElectLeaders request that is answered with a result for each partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]

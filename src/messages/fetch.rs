@@ -26,9 +26,10 @@
 //! | rack_id                     | 11 (KIP-392) | lets the leader redirect a consumer to a nearer replica        |
 //! | response.preferred_replica  | 11 (KIP-392) | the nearer replica                                             |
 
+use super::error_codes::{ErrorCodes, ErrorField};
 use crate::common::OffsetAndEpoch;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::time::Micros;
@@ -83,7 +84,7 @@ pub struct FetchRequest {
     /// The consumer's isolation level.
     pub isolation: IsolationLevel,
     /// The broker epoch of the follower that sends the Fetch request (KIP-903). Followers set it only in KRaft
-    /// clusters. In a real client's request, the field is [`FetchRequest::REAL_CLIENT`].
+    /// clusters.
     pub replica_epoch: Option<BrokerEpoch>,
     /// The fetching follower, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
@@ -151,6 +152,11 @@ pub struct FetchResponse {
     pub cut_off: u64,
     /// How long the broker delays the consumer because it is above a quota.
     pub throttle_time: Micros,
+    /// The error codes that the fields `error` of the response and of its partitions cannot hold.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub codes: ErrorCodes,
 }
 
 /// One partition of a fetch response.
@@ -230,11 +236,6 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
-    /// The `replica_epoch` value that marks a real client's Fetch request. The broker returns the last stable offset to
-    /// a real client at every isolation level. Simulated consumers have no `replica_epoch`, and read that offset only
-    /// with `read_committed`.
-    pub const REAL_CLIENT: Option<BrokerEpoch> = Some(BrokerEpoch(-1));
-
     /// The `replica_epoch` value that marks a fetch of the metadata log whose `cluster_id` is that of another cluster.
     pub(crate) const OTHER_CLUSTER: Option<BrokerEpoch> = Some(BrokerEpoch(-2));
 
@@ -298,7 +299,33 @@ impl FetchResponse {
             partitions,
             cut_off: 0,
             throttle_time: Micros::ZERO,
+            codes: ErrorCodes::NONE,
         }
+    }
+
+    /// Creates a fetch response that rejects the whole request.
+    pub(crate) fn refused(code: ErrorCode) -> FetchResponse {
+        let mut response = FetchResponse::of(Vec::new());
+        response.error = Some(response.codes.store(ErrorField::TopLevel, code));
+        response
+    }
+
+    /// Returns the top-level error.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    #[inline]
+    pub fn error_code(&self) -> Option<ErrorCode> {
+        self.error.map(|error| self.codes.code(ErrorField::TopLevel, error))
+    }
+
+    /// Returns the error of one of this response's partitions.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    #[inline]
+    pub fn error_of(&self, fetched: &FetchedPartition) -> Option<ErrorCode> {
+        fetched.error.map(|error| self.codes.code(fetched.partition, error))
     }
 
     /// Drops the fields that this version of the API does not have.

@@ -47,14 +47,17 @@ pub enum OffsetQuery {
     Latest,
     /// Looks up the offset of the first record whose timestamp is greater than or equal to the given timestamp.
     AtOrAfter(Timestamp),
-}
-
-impl OffsetQuery {
     /// Looks up the first record with the largest timestamp (timestamp -3 in ListOffsets, KIP-734).
-    pub const MAX_TIMESTAMP: OffsetQuery = OffsetQuery::AtOrAfter(Timestamp(-3));
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    MaxTimestamp,
     /// Looks up the last offset in tiered storage (timestamp -5 in ListOffsets, KIP-1005). Simulated brokers have no
     /// tiered storage, so there is no such offset.
-    pub const LATEST_TIERED: OffsetQuery = OffsetQuery::AtOrAfter(Timestamp(-5));
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    LatestTiered,
 }
 
 /// A ListOffsets request.

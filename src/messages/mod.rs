@@ -50,6 +50,8 @@ pub mod complete_create_topics;
 pub mod complete_delete_topics;
 pub mod complete_describe_producers;
 pub mod complete_elect_leaders;
+#[doc(hidden)]
+pub mod complete_fetch;
 pub mod complete_incremental_alter_configs;
 pub mod complete_list_transactions;
 pub mod complete_metadata;
@@ -72,6 +74,8 @@ pub mod describe_transactions;
 pub mod elect_leaders;
 pub mod end_quorum_epoch;
 pub mod end_txn;
+#[doc(hidden)]
+pub mod error_codes;
 pub mod fetch;
 pub mod fetch_snapshot;
 pub mod find_coordinator;
@@ -129,6 +133,15 @@ pub(crate) enum Route {
     RaftAdmin,
 }
 
+/// The form in which a node received a request, and therefore sends the response.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Form {
+    /// The request is the complete form of its API, or the only one.
+    Complete,
+    /// The request is the short form of its API, which simulated tools and brokers send.
+    Short,
+}
+
 /// A response type of an API that the KRaft controller handles. The controller uses this trait to build an error
 /// response that rejects an entire request.
 pub(crate) trait ControllerResponse {
@@ -161,7 +174,8 @@ macro_rules! for_controller {
 /// API's Rust module, name, request and response types, and API key. It ends with the component that handles the API,
 /// such as the broker or the controller ([`Route`]).
 ///
-/// The second list has *complete forms*: further messages of an API, with the fields that only real clients send.
+/// The second list has *complete forms*: further messages of an API, with the fields that only real clients send. A
+/// node converts a short form to its complete form before it handles the request (`compat::messages`).
 macro_rules! apis {
     (
         $($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*
@@ -231,6 +245,7 @@ macro_rules! apis {
                     Response::None => None,
                     $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
                     $(Response::$form(_) => None,)*
+                    Response::WithCodes(response, _) => response.controller_error(),
                 };
                 error.or_else(|| self.refusal().map(|refusal| refusal.error))
             }
@@ -257,6 +272,11 @@ macro_rules! messages {
             /// placeholder frees the simulated connection for the next request.
             None,
             $($(#[$doc])* $name($module::$response),)*
+            /// A response with error codes that its fields cannot hold. `TryFrom` returns the response without them.
+            ///
+            /// Internal: not covered by the compatibility promise.
+            #[doc(hidden)]
+            WithCodes(Box<Response>, error_codes::ErrorCodes),
         }
 
         impl Request {
@@ -282,6 +302,7 @@ macro_rules! messages {
                 match self {
                     Response::None => None,
                     $(Response::$name(_) => Some(ApiKey::$api),)*
+                    Response::WithCodes(response, _) => response.api(),
                 }
             }
 
@@ -290,6 +311,7 @@ macro_rules! messages {
                 match self {
                     Response::None => 0,
                     $(Response::$name(response) => response.wire_size(),)*
+                    Response::WithCodes(response, _) => response.wire_size(),
                 }
             }
         }
@@ -310,7 +332,13 @@ macro_rules! messages {
 
                 #[inline]
                 fn try_from(response: Response) -> Result<Self, Response> {
-                    if let Response::$name(response) = response { Ok(response) } else { Err(response) }
+                    match response {
+                        Response::$name(response) => Ok(response),
+                        Response::WithCodes(response, codes) => {
+                            Self::try_from(*response).map_err(|response| Response::with_codes(response, codes))
+                        }
+                        other => Err(other),
+                    }
                 }
             }
         )*
@@ -523,15 +551,18 @@ impl Response {
     /// Returns whether this response has NOT_CONTROLLER, at the top level or for a partition of an AlterPartition
     /// request. In both cases a broker sends the whole request again.
     pub(crate) fn has_not_controller(&self) -> bool {
-        let partitions =
-            if let Response::AlterPartition(response) = self { &response.partitions[..] } else { &[] };
+        let partitions = if let Response::AlterPartition(response) = self.parts().0 {
+            &response.partitions[..]
+        } else {
+            &[]
+        };
         self.controller_error() == Some(KafkaError::NotController)
             || partitions.iter().any(|(_, result)| matches!(result, Err(KafkaError::NotController)))
     }
 
     /// Returns the error, if this response rejects an admin request.
     pub fn refusal(&self) -> Option<&OperatorError> {
-        match self {
+        match self.parts().0 {
             Response::CreateTopics(response) => response.outcome.as_ref().err(),
             Response::DeleteTopics(response) => response.outcome.as_ref().err(),
             Response::CreatePartitions(response) => response.outcome.as_ref().err(),

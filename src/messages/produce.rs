@@ -16,9 +16,10 @@
 //!
 //! Left out: record errors of version 8 (KIP-467).
 
+use super::error_codes::ErrorCodes;
 use super::fetch::CurrentLeader;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordSet;
 use crate::time::{Micros, Timestamp};
@@ -87,6 +88,11 @@ pub struct ProduceResponse {
     pub partitions: Vec<ProduceOutcome>,
     /// How long the broker delays the producer because it is above a quota.
     pub throttle_time: Micros,
+    /// The error codes that the results of the partitions cannot hold.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub codes: ErrorCodes,
 }
 
 /// The result of producing one batch.
@@ -122,7 +128,16 @@ impl ProduceRequest {
 impl ProduceResponse {
     /// Creates a produce response with the given results and no throttle time.
     pub fn of(partitions: Vec<ProduceOutcome>) -> ProduceResponse {
-        ProduceResponse { partitions, throttle_time: Micros::ZERO }
+        ProduceResponse { partitions, throttle_time: Micros::ZERO, codes: ErrorCodes::NONE }
+    }
+
+    /// Returns the offset or the error of one of this response's partitions.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    #[inline]
+    pub fn result_of(&self, outcome: &ProduceOutcome) -> Result<Offset, ErrorCode> {
+        outcome.result.map_err(|error| self.codes.code(outcome.partition, error))
     }
 
     /// Returns the approximate size of the message on the wire, in bytes.

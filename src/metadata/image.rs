@@ -14,7 +14,7 @@ use super::records::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
 };
 use super::version::MetadataVersion;
-use crate::common::client_quota::CLIENTS;
+
 use crate::config::StoredSettings;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,
@@ -302,14 +302,6 @@ impl MetadataImage {
     /// Returns the cluster-wide dynamic defaults and the dynamic settings of `broker`.
     pub(crate) fn dynamic_settings(&self, broker: BrokerId) -> [StoredSettings; 2] {
         [None, Some(broker)].map(|broker| self.stored_settings(ConfigResource::Broker(broker)))
-    }
-
-    /// Returns the client quotas, each with the name of its entity, such as `clients/<default>`. The simulator stores
-    /// them as the settings of a resource of unknown type, where Kafka has a ClientQuotaRecord.
-    pub fn client_quotas(&self) -> impl Iterator<Item = (&Arc<str>, &Settings)> {
-        let all = self.configs.iter().filter(|((kind, _), _)| *kind == ConfigResourceType::Unknown);
-        all.map(|((_, entity), settings)| (entity, settings))
-            .filter(|(entity, _)| entity.starts_with(CLIENTS))
     }
 
     /// Applies a metadata record to the image, and returns what it changed.

@@ -9,7 +9,9 @@
 //! The first three parts are unsigned varints. The cluster's `metadata.version` determines the schema version in which
 //! a record is written ([`super::version::MetadataVersion::record_version`]).
 
+use super::client_quota::ClientQuotaRecord;
 use super::records::MetadataRecord;
+use crate::messages::flexible::Field;
 use crate::messages::schema::{Malformed, Reader, Writer};
 use bytes::Bytes;
 
@@ -53,9 +55,13 @@ impl MetadataRecord {
         );
         let mut writer = Writer::flexible();
         writer.unsigned_varint(FRAME_VERSION);
-        writer.unsigned_varint(self.api_key());
+        let quota = self.client_quota();
+        writer.unsigned_varint(if quota.is_some() { ClientQuotaRecord::API_KEY } else { self.api_key() });
         writer.unsigned_varint(version as u32);
-        self.write(&mut writer, version);
+        match quota {
+            Some(quota) => quota.write(&mut writer, version),
+            None => self.write(&mut writer, version),
+        }
         writer.finish()
     }
 
@@ -70,11 +76,16 @@ impl MetadataRecord {
             return Err(MetadataParseError::FrameVersion(frame_version));
         }
         let (api_key, version) = (reader.unsigned_varint()?, reader.unsigned_varint()?);
-        let newest =
-            MetadataRecord::newest_version_of(api_key).ok_or(MetadataParseError::UnknownRecord(api_key))?;
+        let (is_quota, unknown) =
+            (api_key == ClientQuotaRecord::API_KEY, MetadataParseError::UnknownRecord(api_key));
+        let newest = if is_quota { 0 } else { MetadataRecord::newest_version_of(api_key).ok_or(unknown)? };
         let known = i16::try_from(version).ok().filter(|version| *version <= newest);
         let known = known.ok_or(MetadataParseError::UnknownVersion(api_key, version))?;
-        let record = MetadataRecord::read(api_key, &mut reader, known)?;
+        let record = match is_quota {
+            true => MetadataRecord::of_client_quota(&ClientQuotaRecord::read(&mut reader, known)?)
+                .ok_or(unknown)?,
+            false => MetadataRecord::read(api_key, &mut reader, known)?,
+        };
         match reader.remaining() {
             0 => Ok((record, known)),
             left => Err(MetadataParseError::Garbage(left)),

@@ -1,8 +1,9 @@
 //! The record types of the metadata log, each with its name, API key, versions and fields, as in Kafka's schemas
 //! (`metadata/src/main/resources/common/metadata/*.json`). `src/messages/flexible.rs` explains the field syntax.
 //!
-//! Left out: client quotas, ACLs, SCRAM credentials and delegation tokens (api keys 10, 11, 14, 18, 19, 22 and 26).
-//! The simulator stores client quotas in ConfigRecords.
+//! The record for client quotas is in `client_quota.rs`.
+//!
+//! Left out: ACLs, SCRAM credentials and delegation tokens (api keys 10, 11, 18, 19, 22 and 26).
 
 use super::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::ids::{

@@ -82,7 +82,7 @@ notes! {
             /// Whether the broker's previous incarnation (its process before the restart) is fenced.
             fenced: bool,
             /// The condition under which the controller rejects a restarted broker whose previous session has not
-            /// expired. The condition depends on the Kafka release (the behaviour named `valid-session`).
+            /// expired. The condition depends on the Kafka release (rule `valid-session`).
             decided: Decided,
         },
         /// The controller fences or unfences a broker. A fenced broker cannot lead partitions.

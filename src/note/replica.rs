@@ -43,7 +43,7 @@ notes! {
             /// The partition leader, which is the same broker as before.
             leader: BrokerId,
             /// The condition under which a follower whose leader is unchanged skips the steps of becoming a follower.
-            /// The condition depends on the Kafka release (the behaviour named `same-leader`).
+            /// The condition depends on the Kafka release (rule `same-leader`).
             decided: Decided,
         },
         /// The replica rejected a LeaderAndIsr or StopReplica request from the controller.
@@ -87,7 +87,7 @@ notes! {
             /// it advanced the high watermark.
             forgotten: Vec<BrokerId>,
             /// Set if the leader advanced the high watermark without waiting for ISR members that a reassignment has
-            /// removed from the replica set. The value identifies this behaviour of Kafka (the behaviour named
+            /// removed from the replica set. The value identifies this behaviour of Kafka (rule
             /// `leaving-members`).
             decided: Option<Decided>,
         },
@@ -100,7 +100,7 @@ notes! {
             /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
             /// Set only if DeleteRecords deleted records although the topic's `cleanup.policy` forbids it. The value
-            /// identifies the cause: some Kafka releases check the policy only after the deletion (the behaviour named
+            /// identifies the cause: some Kafka releases check the policy only after the deletion (rule
             /// `deletion-policy`).
             decided: Option<Decided>,
         },
@@ -215,7 +215,7 @@ notes! {
             /// The leader that the thread fetched from.
             leader: BrokerId,
             /// Whether a follower's failure to append fetched records kills its whole fetcher thread. This depends on
-            /// the Kafka release (the behaviour named `failed-append`).
+            /// the Kafka release (rule `failed-append`).
             decided: Decided,
         },
         /// The follower requested the end offset of a leader epoch from its leader (OffsetsForLeaderEpoch).
@@ -243,7 +243,7 @@ notes! {
             /// The removed batches, oldest first.
             dropped: Vec<RecordBatch>,
             /// The release-dependent behaviour that determined how the replica truncated its log, for example the
-            /// behaviour named `truncation`.
+            /// rule `truncation`.
             decided: Decided,
         },
         /// The leader changes its ISR, or proposes a change to the controller.
@@ -252,8 +252,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The proposed ISR.
             to: Vec<BrokerId>,
-            /// Whether the leader or the controller writes the ISR change, which depends on the Kafka release (the
-            /// behaviour named `isr-writer`).
+            /// Whether the leader or the controller writes the ISR change, which depends on the Kafka release (rule
+            /// `isr-writer`).
             decided: Decided,
         },
         /// The ISR lost members.
@@ -269,8 +269,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// The condition that a follower must meet to join the ISR, which depends on the Kafka release (the
-            /// behaviour named `isr-admission`).
+            /// The condition that a follower must meet to join the ISR, which depends on the Kafka release (rule
+            /// `isr-admission`).
             decided: Decided,
         },
         /// The leader's ISR change was rejected ("Cached zkVersion not equal", INVALID_UPDATE_VERSION,
@@ -313,7 +313,7 @@ notes! {
             /// The offset at which the follower's log diverges from the leader's log.
             end_offset: Offset,
             /// Whether the leader wrongly takes the fetch offset of a follower whose log has diverged as that
-            /// follower's log end offset. Only some Kafka releases have this bug (the behaviour named
+            /// follower's log end offset. Only some Kafka releases have this bug (rule
             /// `diverging-fetch`).
             decided: Decided,
         },

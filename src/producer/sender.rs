@@ -22,7 +22,7 @@ use super::batches::ProducerBatch;
 use super::outcome::refused_before_append;
 use crate::client::Readiness;
 use crate::command::ClientError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::log::compression::CompressionType;
 use crate::messages::ApiKey;
@@ -31,6 +31,7 @@ use crate::messages::produce::{
 };
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
+use crate::rules::compacted_topic;
 use crate::time::Time;
 
 /// The request id of a placeholder Produce request that is never sent. In some Kafka releases, a bug prevents the
@@ -164,7 +165,7 @@ impl Producer {
         let version = self.produce_version(version);
         if version < CARRIES_ZSTD && self.config.compression == CompressionType::Zstd {
             for batch in batches {
-                self.refused(batch, KafkaError::UnsupportedCompressionType, None, broker, env);
+                self.refused(batch, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, None, broker, env);
             }
             return;
         }
@@ -219,22 +220,22 @@ impl Producer {
             request.batches.len(),
             "a Produce response must have one result for each batch"
         );
-        for ((partition, batch), outcome) in request.batches.into_iter().zip(response.partitions) {
+        for ((partition, batch), outcome) in request.batches.into_iter().zip(&response.partitions) {
             assert_eq!(
                 outcome.partition, partition,
                 "a Produce response must list partitions in request order"
             );
             if let Some(batch) = batch {
-                match outcome.result {
+                match response.result_of(outcome) {
                     Ok(offset) => {
                         self.on_batch_acked(&batch, offset);
                         self.deliver_acked(&batch, Some(offset), request.broker, env);
                     }
-                    Err(KafkaError::DuplicateSequenceNumber) => {
+                    Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER) => {
                         self.on_batch_acked(&batch, Offset::NONE);
                         self.deliver_acked(&batch, None, request.broker, env);
                     }
-                    Err(KafkaError::MessageTooLarge) if self.split(&batch, env) => {}
+                    Err(ErrorCode::MESSAGE_TOO_LARGE) if self.split(&batch, env) => {}
                     Err(error) => self.refused(batch, error, outcome.log_start_offset, request.broker, env),
                 }
             }
@@ -268,16 +269,18 @@ impl Producer {
     fn refused(
         &mut self,
         mut batch: ProducerBatch,
-        error: KafkaError,
+        code: ErrorCode,
         log_start: Option<Offset>,
         broker: BrokerId,
         env: &mut Env<'_>,
     ) {
+        let code = compacted_topic::seen_by_producer(code, self.client.release());
+        let error = code.closest();
         let is_definite =
             refused_before_append(error, self.config.acks) || self.planted.calls_every_refusal_definite();
         batch.may_have_been_appended |= !is_definite;
         self.retry_or_fail(batch, ClientError::Kafka(error), log_start, broker, env);
-        if error.refreshes_metadata() {
+        if code.refreshes_metadata() {
             self.client.metadata.request_update();
         }
     }

@@ -8,12 +8,14 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::config_alteration::{Changes, ConfigAlteration, validate_broker_changes};
 use crate::command::refuse;
 use crate::common::client_quota::ClientQuota;
+use crate::config::{Reconfiguration, reconfiguration};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
+use crate::messages::Request;
 use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
-use crate::messages::incremental_alter_configs::{
-    ConfigResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
-};
+use crate::messages::complete_incremental_alter_configs::ConfigOperation;
+use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::metadata::client_quota::ClientQuotaRecord;
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::records::{ClearElrRecord, ConfigRecord, MetadataRecord};
 
@@ -27,27 +29,42 @@ pub(super) fn record(of: (ConfigResourceType, &str), name: &str, value: Option<&
 
 /// Handles an AlterClientQuotas request (`ClientQuotaControlManager`).
 pub(super) fn alter_client_quotas(request: &AlterClientQuotasRequest) -> ControllerResult {
-    let entity = ClientQuota::entity(request.client_id.as_deref());
     let records = request.settings.iter().map(|(name, value)| {
         if let Err(message) = ClientQuota::validate(name, value.as_deref()) {
             return refuse(KafkaError::InvalidRequest, message);
         }
-        Ok(record((ConfigResourceType::Unknown, &entity), name, value.as_deref()))
+        let quota = ClientQuotaRecord::new(request.client_id.as_deref(), name, value.as_deref());
+        Ok(quota.as_ref().and_then(MetadataRecord::of_client_quota).expect("a valid quota is a number"))
     });
     decide(records.collect(), |outcome| AlterClientQuotasResponse { outcome }.into())
 }
 
-impl QuorumController {
-    pub(super) fn alter_configs(&self, request: &IncrementalAlterConfigsRequest) -> ControllerResult {
-        let changed = self.change_resource(request.resource, &request.settings);
-        decide(changed, |outcome| IncrementalAlterConfigsResponse { outcome }.into())
+/// Returns the dynamic broker settings that an IncrementalAlterConfigs request deletes. The controller writes a record
+/// for each of them, even if the setting has no stored value (KAFKA-14136).
+fn deleted_broker_settings(request: &Request) -> Changes {
+    match request {
+        Request::CompleteIncrementalAlterConfigs(request)
+            if matches!(request.resource, ConfigResource::Broker(_)) =>
+        {
+            let deleted = request.operations.iter().filter(|(name, operation)| {
+                **operation == ConfigOperation::Delete && reconfiguration(name) != Reconfiguration::Refused
+            });
+            deleted.map(|(name, _)| (name.clone(), None)).collect()
+        }
+        _ => Changes::new(),
     }
+}
 
-    /// Handles AlterConfigs, and IncrementalAlterConfigs as real clients send it.
-    pub(super) fn apply_alteration(&self, alteration: &ConfigAlteration) -> ControllerResult {
+impl QuorumController {
+    /// Handles AlterConfigs and IncrementalAlterConfigs.
+    pub(super) fn alter_configs(&self, request: Request) -> ControllerResult {
+        let deleted = deleted_broker_settings(&request);
+        let alteration = ConfigAlteration::of(request);
         let changed = alteration
             .changes(&self.state.stored_settings(alteration.resource), &self.era)
-            .and_then(|changes| self.change_resource(alteration.resource, &changes))
+            .and_then(|changes| {
+                self.change_resource(alteration.resource, &changes.into_iter().chain(deleted).collect())
+            })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
         decide(changed, |outcome| alteration.response(outcome))
     }

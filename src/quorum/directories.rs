@@ -9,10 +9,12 @@
 
 use super::partition_change::{Election, PartitionChange};
 use super::{ControllerResult, QuorumController};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, DirectoryId, TopicId, TopicPartition};
+use crate::messages::Response;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::{BrokerRegistrationChangeRecord, MetadataRecord};
 
@@ -38,24 +40,18 @@ impl QuorumController {
     /// Handles AssignReplicasToDirs. A broker sends this request to report replicas that are in a different log
     /// directory than the cluster metadata says.
     pub(super) fn assign_directories(&self, request: &AssignReplicasToDirsRequest) -> ControllerResult {
-        let answer = |partitions| AssignReplicasToDirsResponse { partitions }.into();
         if let Err(error) = self.check_epoch(request.broker, request.epoch) {
-            return ControllerResult { records: Vec::new(), response: answer(Err(error)) };
+            let response = AssignReplicasToDirsResponse { partitions: Err(error) }.into();
+            return ControllerResult { records: Vec::new(), response };
         }
-        let mut records = Vec::new();
-        let mut place = |(id, partition): &(TopicId, i32)| match self.place_replica(
-            (*id, *partition),
-            request.broker,
-            request.directory,
-        ) {
-            Ok(changes) => {
-                records.extend(changes.into_iter().flatten());
-                None
-            }
-            Err(error) => Some(error),
-        };
-        let partitions = request.partitions.iter().map(&mut place).collect();
-        ControllerResult { records, response: answer(Ok(partitions)) }
+        let (mut records, mut errors, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
+        for (index, partition) in request.partitions.iter().enumerate() {
+            let placed = self.place_replica(*partition, request.broker, request.directory);
+            let error = placed.map(|changes| records.extend(changes.into_iter().flatten())).err();
+            errors.push(error.map(|code| codes.store(ErrorField::Entry(index), code)));
+        }
+        let response = Response::with_codes(AssignReplicasToDirsResponse { partitions: Ok(errors) }, codes);
+        ControllerResult { records, response }
     }
 
     /// Adds the metadata records that take log directories offline, if a broker's heartbeat reports them as failed
@@ -92,11 +88,11 @@ impl QuorumController {
         (id, partition): (TopicId, i32),
         broker: BrokerId,
         directory: DirectoryId,
-    ) -> Result<[Option<MetadataRecord>; 2], KafkaError> {
-        let topic = self.state.topics.get(&id).ok_or(KafkaError::UnknownTopicOrPartition)?;
+    ) -> Result<[Option<MetadataRecord>; 2], ErrorCode> {
+        let topic = self.state.topics.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         let state = topic.partitions.get(&partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
         if !state.replicas.contains(&broker) {
-            return Err(KafkaError::NotLeaderOrFollower);
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         let mut change = PartitionChange::of(state);
         change.placed = Some((broker, directory));

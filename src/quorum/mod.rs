@@ -12,7 +12,7 @@
 //! | `replication_control`   | leader elections and ISR changes                          |
 //! | `directories`           | the assignment of replicas to log directories             |
 //! | `topic_control`         | admin requests for topics and partitions                  |
-//! | `topic_requests`        | real clients' requests for several topics                 |
+//! | `topic_requests`        | the requests that name several topics                     |
 //! | `configuration_control` | topic and broker configurations                           |
 //! | `feature_control`       | feature levels and the bootstrap records                  |
 //! | `registration`          | controller registration and supported features            |
@@ -35,7 +35,6 @@ pub mod server;
 mod topic_control;
 mod topic_requests;
 
-use crate::admin::config_alteration::ConfigAlteration;
 #[doc(hidden)]
 pub use crate::compat::names::ControllerRules;
 use crate::config::BrokerConfig;
@@ -44,13 +43,13 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
-use crate::messages::{ApiKey, Request, Response};
+use crate::messages::{ApiKey, Form, Request, Response};
 use crate::metadata::features;
 use crate::metadata::image::{BrokerRegistration, Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, NoOpRecord};
 use crate::metadata::snapshot::SnapshotGenerator;
 use crate::metadata::version::MetadataVersion;
-use crate::node::{Env, ReplyTo};
+use crate::node::{Effect, Env, ExitReason, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
@@ -100,7 +99,7 @@ pub struct QuorumController {
     /// a snapshot.
     read_bytes: u64,
     /// Whether this controller has replayed a `metadata.version` that its release does not support, which is fatal.
-    pub(crate) has_unsupported_version: bool,
+    has_unsupported_version: bool,
     /// The epoch in which this controller is active. `None` on a standby.
     active: Option<LeaderEpoch>,
     /// The active controller's metadata image, including uncommitted records.
@@ -190,6 +189,21 @@ impl QuorumController {
         self.tasks.deadline()
     }
 
+    /// Handles an event from the Raft client, and ends the process if the controller cannot go on. Returns whether the
+    /// process still runs.
+    pub(crate) fn on_event_or_exit(
+        &mut self,
+        event: &RaftEvent,
+        raft: &mut RaftClient,
+        env: &mut Env<'_>,
+    ) -> bool {
+        self.on_event(event, raft, env);
+        if self.has_unsupported_version {
+            env.push(Effect::Exit(ExitReason::QuorumFailed));
+        }
+        !self.has_unsupported_version
+    }
+
     /// Handles an event from the Raft client. This function ignores `RaftEvent::Failed`, which the process that owns
     /// the controller must handle.
     pub fn on_event(&mut self, event: &RaftEvent, raft: &mut RaftClient, env: &mut Env<'_>) {
@@ -259,11 +273,16 @@ impl QuorumController {
     /// Writes a snapshot and sends the controller registration, if they are due. Call this function after handling all
     /// pending Raft events.
     pub fn take_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
+        self.maybe_write_snapshot(raft, env);
+        self.register(raft, env);
+    }
+
+    /// Writes a snapshot if one is due. In a process that is also a broker, the broker writes the snapshots instead.
+    fn maybe_write_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let bytes = std::mem::take(&mut self.read_bytes);
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {
             raft.create_snapshot(&self.committed.to_bytes(), env);
         }
-        self.register(raft, env);
     }
 
     fn activate(&mut self, epoch: LeaderEpoch, raft: &mut RaftClient, env: &mut Env<'_>) {
@@ -327,11 +346,9 @@ impl QuorumController {
         if !self.is_enabled(api) {
             return env.reply(reply_to, unsupported(api));
         }
-        // Before placing any partition, check that the request's metadata records fit into one batch. Each partition
-        // needs one record, and a new topic needs one additional record.
+        let (request, form) = request.into_complete();
+        // Before placing any partition, check that the request's metadata records fit into one batch.
         let is_oversized = match &request {
-            Request::CreateTopics(request) => request.placement.partitions() >= MAX_RECORDS,
-            Request::CreatePartitions(request) => self.partitions_to_place(request) > MAX_RECORDS,
             Request::CompleteCreateTopics(request) => self.creates_too_many(request),
             Request::CompleteCreatePartitions(request) => self.adds_too_many(request),
             _ => false,
@@ -339,6 +356,8 @@ impl QuorumController {
         if is_oversized {
             return self.on_oversized(reply_to, api, raft, env);
         }
+        // The limit on the partitions of a cluster applies only to real clients, which send the complete form.
+        let is_limited = form == Form::Complete;
         let decision = match request {
             Request::ControllerRegistration(request) => {
                 let answer = self.on_registration(request, raft, env);
@@ -350,22 +369,16 @@ impl QuorumController {
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),
             Request::AssignReplicasToDirs(request) => self.assign_directories(&request),
-            Request::CreateTopics(request) => self.create_topic(request, env),
-            Request::DeleteTopics(request) => self.delete_topic(&request),
-            Request::CreatePartitions(request) => self.create_partitions(request, env),
-            Request::CompleteCreateTopics(request) => self.create_topics(request, env),
+            Request::CompleteCreateTopics(request) => self.create_topics(request, is_limited, env),
             Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
-            Request::CompleteCreatePartitions(request) => self.add_partitions(request, env),
-            Request::IncrementalAlterConfigs(request) => self.alter_configs(&request),
+            Request::CompleteCreatePartitions(request) => self.add_partitions(request, is_limited, env),
             request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
-                self.apply_alteration(&ConfigAlteration::of(request))
+                self.alter_configs(request)
             }
-            Request::CompleteElectLeaders(request) => self.elect_each_leader(request),
-            Request::CompleteAlterPartitionReassignments(request) => self.alter_each_reassignment(&request),
+            Request::CompleteElectLeaders(request) => self.elect_leaders(request),
+            Request::CompleteAlterPartitionReassignments(request) => self.alter_reassignments(&request),
             Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),
-            Request::ElectLeaders(request) => self.elect_leaders(&request),
             Request::UpdateFeatures(request) => self.update_features(&request, raft, env),
-            Request::AlterPartitionReassignments(request) => self.alter_reassignments(&request),
             Request::ListPartitionReassignments(_) => self.list_reassignments(),
             other => unreachable!("{:?} is not a controller API", other.api()),
         };
@@ -377,11 +390,11 @@ impl QuorumController {
         }
         // Delay the response until all metadata records written so far are committed, even if this request itself wrote
         // no record.
-        let until = self.written_to;
+        let (until, response) = (self.written_to, decision.response.in_form(form));
         if until <= self.committed_to || self.era.rules.planted_in_quorum.answers_at_once() {
-            env.reply(reply_to, decision.response);
+            env.reply(reply_to, response);
         } else {
-            self.waiting.push_back(Waiting { until, reply_to, response: decision.response });
+            self.waiting.push_back(Waiting { until, reply_to, response });
         }
     }
 

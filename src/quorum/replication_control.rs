@@ -3,7 +3,7 @@
 use super::partition_change::{Election, ElectionContext, PartitionChange};
 use super::{ControllerResult, QuorumController};
 use crate::config::{parse_boolean, parse_number};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
@@ -54,7 +54,7 @@ impl QuorumController {
         let default_election =
             if self.allows_unclean(partition.topic) { Election::Unclean } else { Election::Online };
         let state = change.state();
-        let circumstances = ElectionContext {
+        let context = ElectionContext {
             can_lead: &|replica| can_lead(replica) && self.is_replica_directory_online(state, replica),
             directory_of: &|broker| self.directory(broker),
             version: self.state.metadata_version(),
@@ -66,7 +66,7 @@ impl QuorumController {
             eligible_replicas: self.era.rules.eligible_replicas,
             planted: self.era.rules.planted_in_quorum,
         };
-        change.build(id, partition.partition, &circumstances).map(MetadataRecord::from)
+        change.build(id, partition.partition, &context).map(MetadataRecord::from)
     }
 
     /// Adds the metadata records that remove a broker from each ISR, where possible, and that end the broker's
@@ -159,8 +159,8 @@ impl QuorumController {
         let mut records = Vec::new();
         let answer =
             |change: &IsrChange| (change.partition, self.alter_isr(request.broker, change, &mut records));
-        let partitions = request.partitions.iter().map(answer).collect();
-        ControllerResult { records, response: AlterPartitionResponse { error: None, partitions }.into() }
+        let response = AlterPartitionResponse::of(request.partitions.iter().map(answer));
+        ControllerResult { records, response }
     }
 
     fn alter_isr(
@@ -168,13 +168,12 @@ impl QuorumController {
         leader: BrokerId,
         wanted: &IsrChange,
         records: &mut Vec<MetadataRecord>,
-    ) -> Result<AlteredPartition, KafkaError> {
+    ) -> Result<AlteredPartition, ErrorCode> {
         let partition = wanted.partition;
-        // If an ISR change refers to a deleted topic, Kafka responds with UNKNOWN_TOPIC_ID. The simulator responds with
-        // UNKNOWN_TOPIC_OR_PARTITION.
-        let id = self.state.topic_ids.get(&partition.topic).copied();
-        let id = id.filter(|id| wanted.topic_id.is_none_or(|named| named == *id));
-        let id = id.ok_or(KafkaError::UnknownTopicOrPartition)?;
+        let id = match (wanted.topic_id, self.state.topic_ids.get(&partition.topic).copied()) {
+            (Some(named), current) if current != Some(named) => return Err(ErrorCode::UNKNOWN_TOPIC_ID),
+            (_, current) => current.ok_or(KafkaError::UnknownTopicOrPartition)?,
+        };
         let state = self.state.partition(partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);
@@ -190,7 +189,7 @@ impl QuorumController {
         };
         records.extend(record);
         if next.leader != leader {
-            return Err(KafkaError::NewLeaderElected);
+            return Err(ErrorCode::NEW_LEADER_ELECTED);
         }
         Ok(AlteredPartition {
             leader: next.leader,
@@ -204,9 +203,9 @@ impl QuorumController {
     /// broker has registered again, and may have lost data (KIP-903).
     fn has_stale_broker_epoch(&self, wanted: &IsrChange) -> bool {
         let mut members = wanted.new_isr.iter().zip(&wanted.lives);
-        members.any(|(member, life)| {
+        members.any(|(member, broker_epoch)| {
             let registered = self.state.brokers.get(member).map(|broker| broker.epoch);
-            life.is_some() && *life != registered
+            broker_epoch.is_some() && *broker_epoch != registered
         })
     }
 

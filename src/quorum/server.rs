@@ -94,12 +94,12 @@ impl ControllerServer {
             if matches!(event, RaftEvent::Failed(_)) && self.raft.ends_process() {
                 return env.push(Effect::Exit(ExitReason::QuorumFailed));
             }
-            self.controller.on_event(&event, &mut self.raft, env);
-            if self.controller.has_unsupported_version {
-                return env.push(Effect::Exit(ExitReason::QuorumFailed));
+            if !self.controller.on_event_or_exit(&event, &mut self.raft, env) {
+                return;
             }
         }
-        self.controller.take_snapshot(&mut self.raft, env);
+        self.controller.maybe_write_snapshot(&mut self.raft, env);
+        self.controller.register(&mut self.raft, env);
         if self.stops && self.raft.is_shut_down(env.now) {
             env.push(Effect::Exit(ExitReason::ShutDown));
         }

@@ -8,25 +8,17 @@ use crate::command::{OperatorError, Placement, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, PartitionEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::Response;
-use crate::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
-};
 use crate::messages::complete_alter_partition_reassignments::{
     CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse,
 };
-use crate::messages::complete_elect_leaders::{
-    CompleteElectLeadersRequest, CompleteElectLeadersResponse, PartitionResults, first_error,
-};
-use crate::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
-use crate::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
-use crate::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
-use crate::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
+use crate::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
+use crate::messages::create_partitions::CreatePartitionsRequest;
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
 use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
-use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
+use crate::metadata::records::{MetadataRecord, TopicRecord};
 use crate::node::{Env, Purpose};
 use std::collections::BTreeMap;
 
@@ -44,12 +36,13 @@ pub(super) fn decide(
 }
 
 impl QuorumController {
-    pub(super) fn create_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> ControllerResult {
-        decide(self.new_topic(request, env), |outcome| CreateTopicsResponse { outcome }.into())
-    }
-
-    pub(super) fn new_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Outcome {
-        let CreateTopicsRequest { topic, placement, settings } = request;
+    pub(super) fn new_topic(
+        &self,
+        topic: Topic,
+        placement: Placement,
+        settings: BTreeMap<String, String>,
+        env: &mut Env<'_>,
+    ) -> Outcome {
         topic_name::validate_new(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
@@ -66,13 +59,7 @@ impl QuorumController {
         let changes = settings.into_iter().map(|(name, value)| (name, Some(value))).collect();
         let settings = self.change_settings(topic, &changes)?;
         let assignment = match placement {
-            Placement::Assigned(given) => {
-                if given.keys().copied().ne(0..given.len() as i32) {
-                    let message = "partitions should be a consecutive 0-based integer sequence";
-                    return refuse(KafkaError::InvalidReplicaAssignment, message);
-                }
-                given.into_values().map(|held| held.replicas).collect()
-            }
+            Placement::Assigned(given) => given.into_values().map(|assigned| assigned.replicas).collect(),
             Placement::Counted { partitions, .. } if partitions <= 0 => {
                 let message = "Number of partitions was set to an invalid non-positive value.";
                 return refuse(KafkaError::InvalidPartitions, message);
@@ -181,28 +168,11 @@ impl QuorumController {
         }
     }
 
-    pub(super) fn delete_topic(&self, request: &DeleteTopicsRequest) -> ControllerResult {
-        let found = match self.config.delete_topic_enable {
-            true => self.find(request.topic),
-            false => Err(OperatorError::topic_deletion_disabled()),
-        };
-        let removed = found.map(|topic_id| vec![RemoveTopicRecord { topic_id }.into()]);
-        decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
-    }
-
     /// Returns the number of partitions that the controller has to place for a CreatePartitions request.
     pub(super) fn partitions_to_place(&self, request: &CreatePartitionsRequest) -> usize {
         let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);
         existing.ok().filter(|_| request.assignment.is_none()).map_or(0, |has| wanted.saturating_sub(has))
-    }
-
-    pub(super) fn create_partitions(
-        &self,
-        request: CreatePartitionsRequest,
-        env: &mut Env<'_>,
-    ) -> ControllerResult {
-        decide(self.more_partitions(request, env), |outcome| CreatePartitionsResponse { outcome }.into())
     }
 
     pub(super) fn more_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Outcome {
@@ -235,24 +205,9 @@ impl QuorumController {
         self.new_partitions(id, current_count, replicas, &assignment)
     }
 
-    pub(super) fn elect_leaders(&self, request: &ElectLeadersRequest) -> ControllerResult {
-        let named = Some(request.partitions.clone()).filter(|partitions| !partitions.is_empty());
-        let (records, results) = self.run_elections(named, request.unclean);
-        // Report the first error, if any, but still write the records of the elections that succeeded.
-        ControllerResult { records, response: ElectLeadersResponse { outcome: first_error(results) }.into() }
-    }
-
-    pub(super) fn elect_each_leader(&self, request: CompleteElectLeadersRequest) -> ControllerResult {
-        let (records, partitions) = self.run_elections(request.partitions, request.unclean);
-        ControllerResult { records, response: CompleteElectLeadersResponse { partitions }.into() }
-    }
-
-    /// Elects leaders for the `named` partitions, or with `None`, for all partitions that need an election.
-    fn run_elections(
-        &self,
-        named: Option<Vec<TopicPartition>>,
-        unclean: bool,
-    ) -> (Vec<MetadataRecord>, PartitionResults) {
+    /// Elects leaders for the partitions that the request names, or for all partitions that need an election.
+    pub(super) fn elect_leaders(&self, request: CompleteElectLeadersRequest) -> ControllerResult {
+        let CompleteElectLeadersRequest { partitions: named, unclean } = request;
         let election = if unclean { Election::Unclean } else { Election::Preferred };
         let is_for_all = named.is_none();
         let all = || self.state.partitions().map(|(_, partition, _)| partition).collect();
@@ -263,7 +218,7 @@ impl QuorumController {
                 result => results.push((partition, result.map(|record| records.push(record)))),
             }
         }
-        (records, results)
+        ControllerResult { records, response: CompleteElectLeadersResponse { partitions: results }.into() }
     }
 
     fn elect(&self, partition: TopicPartition, election: Election) -> Result<MetadataRecord, OperatorError> {
@@ -287,36 +242,18 @@ impl QuorumController {
 
     pub(super) fn alter_reassignments(
         &self,
-        request: &AlterPartitionReassignmentsRequest,
-    ) -> ControllerResult {
-        let (records, results) = self.reassign_all(&request.partitions, true);
-        let response = AlterPartitionReassignmentsResponse { outcome: first_error(results) }.into();
-        ControllerResult { records, response }
-    }
-
-    pub(super) fn alter_each_reassignment(
-        &self,
         request: &CompleteAlterPartitionReassignmentsRequest,
     ) -> ControllerResult {
-        let (records, partitions) =
-            self.reassign_all(&request.partitions, request.allow_replication_factor_change);
+        let (mut records, mut partitions) = (Vec::new(), Vec::new());
+        for (partition, target) in &request.partitions {
+            let result =
+                self.reassign(*partition, target.as_deref(), request.allow_replication_factor_change);
+            partitions.push((*partition, result.map(|record| records.extend(record))));
+        }
         ControllerResult {
             records,
             response: CompleteAlterPartitionReassignmentsResponse { partitions }.into(),
         }
-    }
-
-    fn reassign_all(
-        &self,
-        targets: &BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
-        allow_replication_factor_change: bool,
-    ) -> (Vec<MetadataRecord>, PartitionResults) {
-        let (mut records, mut results) = (Vec::new(), Vec::new());
-        for (partition, target) in targets {
-            let result = self.reassign(*partition, target.as_deref(), allow_replication_factor_change);
-            results.push((*partition, result.map(|record| records.extend(record))));
-        }
-        (records, results)
     }
 
     pub(super) fn list_reassignments(&self) -> ControllerResult {

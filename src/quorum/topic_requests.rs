@@ -1,10 +1,10 @@
-//! The CreateTopics, DeleteTopics and CreatePartitions requests of real clients, which name several topics.
+//! The CreateTopics, DeleteTopics and CreatePartitions requests, which may name several topics.
 //!
 //! Each topic succeeds or fails alone. The records of all successful topics are written as one batch.
 
 use super::{ControllerResult, QuorumController};
 use crate::admin::new_topic;
-use crate::command::OperatorError;
+
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -18,7 +18,7 @@ use crate::messages::complete_delete_topics::{
     CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
 };
 use crate::messages::create_partitions::CreatePartitionsRequest;
-use crate::messages::create_topics::CreateTopicsRequest;
+
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord};
 use crate::node::Env;
 use crate::rules::quorum::oversized_change::MAX_RECORDS;
@@ -28,25 +28,29 @@ impl QuorumController {
         self.state.topics.values().map(|topic| topic.partitions.len()).sum()
     }
 
-    /// Returns whether a CreateTopics request has too many partitions for one batch of the metadata log.
+    /// Returns whether a CreateTopics request has too many partitions for one batch of the metadata log. Each
+    /// partition needs one record, and a topic needs one more.
     pub(super) fn creates_too_many(&self, request: &CompleteCreateTopicsRequest) -> bool {
         let placement = |topic: &NewTopic| new_topic::placement(topic, &self.config, &self.era).ok();
         let counts = request.topics.values().filter_map(placement).map(|placement| placement.partitions());
-        counts.fold(0, usize::saturating_add) > MAX_RECORDS
+        counts.fold(0, usize::saturating_add) >= MAX_RECORDS
     }
 
+    /// Handles CreateTopics. If `is_limited` is true, the cluster must stay within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn create_topics(
         &self,
         request: CompleteCreateTopicsRequest,
+        is_limited: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
-            let own =
-                self.new_topic(CreateTopicsRequest { topic, placement, settings: new.settings }, env)?;
-            new_topic::check_partition_limit(existing, added)?;
+            let own = self.new_topic(topic, placement, new.settings, env)?;
+            if is_limited {
+                new_topic::check_partition_limit(existing, added)?;
+            }
             existing += added;
             created.topic_id = own.iter().find_map(|record| match record {
                 MetadataRecord::Topic(record) => Some(record.topic_id),
@@ -65,7 +69,7 @@ impl QuorumController {
         let mut records = Vec::new();
         let mut delete = |key: TopicKey| -> Result<(Topic, Option<TopicId>), ApiError> {
             if !self.config.delete_topic_enable {
-                return Err(OperatorError::topic_deletion_disabled().into());
+                return Err(ApiError::topic_deletion_disabled());
             }
             let (topic, topic_id) = match key {
                 TopicKey::Name(topic) => (topic, self.find(topic)?),
@@ -90,15 +94,19 @@ impl QuorumController {
         counts.fold(0, usize::saturating_add) > MAX_RECORDS
     }
 
+    /// Handles CreatePartitions. If `is_limited` is true, the cluster must stay within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn add_partitions(
         &self,
         request: CompleteCreatePartitionsRequest,
+        is_limited: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut add = |more: CreatePartitionsRequest| -> Result<(), ApiError> {
             let own = self.more_partitions(more, env)?;
-            new_topic::check_partition_limit(existing, own.len())?;
+            if is_limited {
+                new_topic::check_partition_limit(existing, own.len())?;
+            }
             existing += own.len();
             if !request.validate_only {
                 records.extend(own);

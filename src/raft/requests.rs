@@ -7,7 +7,7 @@ use super::OffsetAndEpoch;
 use super::client::{ParkedFetch, RaftClient, RaftFailure};
 use super::metadata_log::{MAX_BATCH_SIZE, MetadataLog, Reader};
 use super::quorum_state::{Election, Role};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
 use crate::messages::begin_quorum_epoch::{BeginQuorumEpochRequest, BeginQuorumEpochResponse};
 use crate::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
@@ -42,10 +42,7 @@ impl RaftClient {
             Request::EndQuorumEpoch(request) => self.on_end_quorum_epoch(&request, env).into(),
             Request::Fetch(request) if request.replica_epoch == FetchRequest::OTHER_CLUSTER => {
                 env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.replica }));
-                // Kafka's error is INCONSISTENT_CLUSTER_ID, which the released `KafkaError` does not have. The Raft
-                // client treats all errors of a whole response alike.
-                FetchResponse { error: Some(KafkaError::InvalidRequest), ..FetchResponse::of(Vec::new()) }
-                    .into()
+                FetchResponse::refused(ErrorCode::INCONSISTENT_CLUSTER_ID).into()
             }
             Request::Fetch(request) => return self.on_fetch(reply_to, request, env),
             Request::FetchSnapshot(request) => self.on_fetch_snapshot(&request, env).into(),

@@ -191,7 +191,7 @@ pub enum UnknownRule {
     Rule(String),
     /// The scenario overrides a known release-specific Kafka behaviour, but sets it to an unknown value.
     Value {
-        /// The name of the rule (a behaviour that differs between Kafka releases) that the scenario tried to override.
+        /// The name of the rule that the scenario tried to override.
         rule: &'static str,
         /// The unknown value to which the scenario tried to set a release-specific Kafka behaviour.
         given: String,
@@ -230,7 +230,7 @@ pub fn plain_name(rule: &str) -> Option<&'static str> {
     PLAIN_NAMES.iter().find(|(original, _)| *original == rule).map(|(_, plain)| *plain)
 }
 
-/// Converts the alias of a rule (a behaviour that differs between Kafka releases) to its [`Rule::NAME`]. Returns any
+/// Converts the alias of a rule to its [`Rule::NAME`]. Returns any
 /// other text unchanged.
 pub fn original_name(rule: &str) -> &str {
     PLAIN_NAMES.iter().find(|(_, plain)| *plain == rule).map_or(rule, |(original, _)| *original)

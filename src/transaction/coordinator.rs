@@ -434,7 +434,7 @@ mod tests {
             (metadata.now.state, metadata.now.start) = (state, Timestamp(start));
             coordinator.ids.insert(id.into(), metadata);
         }
-        let list = |filters: Filters| coordinator.list_filtered(&filters, Timestamp(1000));
+        let list = |filters: Filters| coordinator.list(&filters, Timestamp(1000));
         let ids =
             |filters| list(filters).transactions.iter().map(|listed| listed.producer_id).collect::<Vec<_>>();
         let all = Filters::default;

@@ -109,7 +109,7 @@ impl Markers {
         node: NodeId,
         leads: impl Fn(TopicPartition) -> Leads,
     ) -> (WriteTxnMarkersRequest, Told) {
-        let (mut markers, mut told) = (Vec::new(), Vec::new());
+        let (mut markers, mut ids) = (Vec::new(), Vec::new());
         for (id, pending) in &mut self.pending {
             let here = |partition: &TopicPartition| leads(*partition) == Leads::At(node);
             let partitions: Vec<TopicPartition> = pending.queued.iter().copied().filter(here).collect();
@@ -126,9 +126,9 @@ impl Markers {
                 transaction_version,
                 partitions,
             });
-            told.push((id.clone(), coordinator_epoch));
+            ids.push((id.clone(), coordinator_epoch));
         }
-        (WriteTxnMarkersRequest { markers }, told)
+        (WriteTxnMarkersRequest { markers }, ids)
     }
 
     /// Handles a WriteTxnMarkers response, or a lost connection if `answer` is `None`. Returns the transactional ids
@@ -136,11 +136,11 @@ impl Markers {
     pub fn on_answer(
         &mut self,
         request: &WriteTxnMarkersRequest,
-        told: &Told,
+        ids: &Told,
         answer: Option<&WriteTxnMarkersResponse>,
         rule: MarkerAnswer,
     ) -> Told {
-        for (place, ((id, epoch), marker)) in told.iter().zip(&request.markers).enumerate() {
+        for (place, ((id, epoch), marker)) in ids.iter().zip(&request.markers).enumerate() {
             let Some(pending) = self.pending.get_mut(id) else { continue };
             if pending.end.coordinator_epoch != *epoch {
                 // The WriteTxnMarkers response is from an older coordinator epoch. This broker lost the transactional

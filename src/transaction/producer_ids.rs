@@ -83,7 +83,7 @@ impl ProducerIds {
 
     /// Returns whether the broker must now request a new block of producer ids. After returning true, this function
     /// treats the request as sent, and returns false until the result arrives.
-    pub(crate) fn take_wish(&mut self) -> bool {
+    pub(crate) fn take_block_request(&mut self) -> bool {
         let wants = (self.was_empty || !self.waiting.is_empty()) && self.requested_at.is_none();
         if wants {
             self.requested_at = Some(self.last_event_at);

@@ -28,7 +28,7 @@ use crate::messages::complete_list_transactions::{
 use crate::messages::describe_transactions::{DescribeTransactionsResponse, TransactionDescription};
 use crate::messages::end_txn::{BUMPS_EPOCH, EndTxnRequest, EndTxnResponse};
 use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use crate::messages::list_transactions::{ListTransactionsResponse, TransactionListing};
+use crate::messages::list_transactions::TransactionListing;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Timestamp};
@@ -250,31 +250,22 @@ impl TransactionCoordinator {
         AddPartitionsToTxnResponse { partitions: request.partitions.iter().map(one).collect() }
     }
 
-    /// Handles ListTransactions: returns all transactional ids that this coordinator owns.
-    pub(crate) fn list(&self) -> ListTransactionsResponse {
-        let listed = self.ids.iter().map(|(id, metadata)| TransactionListing {
-            transactional_id: id.clone(),
-            producer_id: metadata.now.producer.0,
-            state: metadata.now.state,
-        });
-        let transactions = match self.owned.states().all(|state| state == LoadState::Active) {
-            true => Ok(listed.collect()),
-            false => Err(KafkaError::CoordinatorLoadInProgress),
-        };
-        ListTransactionsResponse { transactions }
-    }
-
-    /// Handles ListTransactions with filters.
-    pub(crate) fn list_filtered(
+    /// Handles ListTransactions: returns the transactional ids of this coordinator that pass the filters.
+    pub(crate) fn list(
         &self,
         request: &CompleteListTransactionsRequest,
         now: Timestamp,
     ) -> CompleteListTransactionsResponse {
         let refused = |error| CompleteListTransactionsResponse { error: Some(error), ..Default::default() };
-        let mut transactions = match self.list().transactions {
-            Ok(all) => all,
-            Err(error) => return refused(error.into()),
-        };
+        if self.owned.states().any(|state| state != LoadState::Active) {
+            return refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
+        let listed = self.ids.iter().map(|(id, metadata)| TransactionListing {
+            transactional_id: id.clone(),
+            producer_id: metadata.now.producer.0,
+            state: metadata.now.state,
+        });
+        let mut transactions: Vec<_> = listed.collect();
         let pattern = request.pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let Ok(pattern) = pattern.map(whole_match).transpose() else {
             return refused(ErrorCode::INVALID_REGULAR_EXPRESSION);

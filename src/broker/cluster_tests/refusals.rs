@@ -90,8 +90,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("control batch", Leader, produce_to("t-0", |it| it.attributes |= CONTROL), InvalidRecord),
             ("no sequence", Leader, produce_to("t-0", |it| it.producer_id = 5), InvalidRecord),
             ("unknown codec", Leader, produce_to("t-0", |it| it.attributes |= 5), UnknownServerError),
-            // A known difference: Kafka rejects a transactional batch without a transactional id with
-            // TRANSACTIONAL_ID_AUTHORIZATION_FAILED, but the simulator returns INVALID_REQUEST.
+            // The response's field has the closest `KafkaError`. `error_codes.rs` tests the exact code.
             ("no transactional id", Leader, produce_to("t-0", |it| it.attributes |= TRANSACTIONAL), InvalidRequest),
         ],
         ApiKey::Fetch => vec![
@@ -399,7 +398,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
 const OF_AN_EMPTY_CLUSTER: [ApiKey; 2] = [ApiKey::FindCoordinator, ApiKey::ListTransactions];
 
 /// Sends a request in the newest version of its API, and returns the response.
-fn ask<N: Node>(network: &mut Network<N>, node: usize, request: Request) -> Option<Response> {
+pub(super) fn ask<N: Node>(network: &mut Network<N>, node: usize, request: Request) -> Option<Response> {
     let version = request.api().newest_version(network.era.release).unwrap_or(0);
     network.replies.clear();
     network.ask(node, version, request);

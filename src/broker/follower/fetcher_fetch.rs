@@ -6,7 +6,7 @@ use crate::broker::follower::fetcher_manager::Calls;
 use crate::broker::follower::replica_fetcher::{ReplicaFetcher, RequestKind, Versions};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::log::partition_log::LogError;
 use crate::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchedPartition};
@@ -136,7 +136,7 @@ impl ReplicaFetcher {
                 has_ignored_data = true;
                 continue;
             }
-            match fetched.error {
+            match response.error_of(fetched) {
                 None => {
                     let cuts = truncation::cuts_on_fetch(era.rules.truncation);
                     let found = fetched.diverging_epoch.filter(|_| cuts);
@@ -159,16 +159,16 @@ impl ReplicaFetcher {
                         diverged.extend(found.map(|found| (partition, found)));
                     }
                 }
-                Some(error) => {
-                    let leader = self.leader;
+                Some(code) => {
+                    let (leader, error) = (self.leader, code.closest());
                     env.note(|| {
                         Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error })
                     });
-                    match error {
-                        KafkaError::OffsetOutOfRange => {
+                    match code {
+                        ErrorCode::OFFSET_OUT_OF_RANGE => {
                             self.out_of_range.push((partition, current_epoch(&asked)))
                         }
-                        KafkaError::FencedLeaderEpoch => {
+                        ErrorCode::FENCED_LEADER_EPOCH => {
                             self.on_fenced(partition, current_epoch(&asked), era, env)
                         }
                         _ => refused.push(partition),

@@ -98,11 +98,11 @@ impl ReplicaFetcher {
                 self.delay(partition, env.now);
                 continue;
             };
-            let told = *answer;
+            let result = *answer;
             env.note(|| {
-                Note::Replica(partition, ReplicaNote::ToldEpochEnd { leader, asked: epoch, answer: told })
+                Note::Replica(partition, ReplicaNote::ToldEpochEnd { leader, asked: epoch, answer: result })
             });
-            match told {
+            match result {
                 Ok(end) => self.truncate_to_epoch_end(partition, end, false, era, replicas, env),
                 Err(KafkaError::FencedLeaderEpoch) => self.on_fenced(partition, requested_epoch, era, env),
                 Err(_) => self.delay(partition, env.now),

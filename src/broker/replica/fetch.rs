@@ -43,8 +43,9 @@ use crate::broker::replica::positions::PositionUpdate;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::broker::replica::throttle::Throttling;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
+use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::node::{Env, ReplyTo};
 use crate::time::Micros;
@@ -60,6 +61,8 @@ pub(in crate::broker) struct DelayedFetch {
     pub(super) request: FetchRequest,
     pub(super) requested: RequestedPartitions,
     pub(super) context: FetchContext,
+    /// Whether the response has the last stable offset at every isolation level.
+    pub(super) reads_last_stable_offset: bool,
 }
 
 impl Delayed for DelayedFetch {
@@ -86,9 +89,23 @@ impl ReplicaManager {
         reply_to: ReplyTo,
         from: NodeId,
         version: i16,
-        mut request: FetchRequest,
+        request: FetchRequest,
         env: &mut Env<'_>,
     ) {
+        self.on_complete_fetch(reply_to, from, version, request.into_complete(), env);
+    }
+
+    /// Like [`ReplicaManager::on_fetch`], for the complete form of the request.
+    #[inline]
+    pub(in crate::broker) fn on_complete_fetch(
+        &mut self,
+        reply_to: ReplyTo,
+        from: NodeId,
+        version: i16,
+        request: CompleteFetchRequest,
+        env: &mut Env<'_>,
+    ) {
+        let CompleteFetchRequest { fetch: mut request, reads_last_stable_offset, .. } = request;
         // Limit `max_bytes` to the broker's maximum fetch size. Limit `min_bytes` too, because otherwise the response
         // could never reach `min_bytes`.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
@@ -104,12 +121,18 @@ impl ReplicaManager {
         }
         match self.fetch_sessions.resolve(&mut request, env.now) {
             Ok((context, requested)) => {
-                self.fetch(DelayedFetch { reply_to, from, version, request, requested, context }, true, env);
+                let fetch = DelayedFetch {
+                    reply_to,
+                    from,
+                    version,
+                    request,
+                    requested,
+                    context,
+                    reads_last_stable_offset,
+                };
+                self.fetch(fetch, true, env);
             }
-            Err(error) => {
-                let response = FetchResponse { error: Some(error), ..FetchResponse::of(Vec::new()) };
-                self.reply(reply_to, response, env);
-            }
+            Err(error) => self.reply(reply_to, FetchResponse::refused(error.into()), env),
         }
         self.exit_if_failed(env);
     }
@@ -244,7 +267,7 @@ impl ReplicaManager {
     fn reject_stale_fetch(&mut self, fetch: &DelayedFetch, env: &mut Env<'_>) {
         let reject = |index| match self.check_partition(fetch, None, index) {
             CheckedPartition { state: Ok(state), .. } if state.diverging.is_none() => {
-                CheckedPartition { index, state: Err(KafkaError::NotLeaderOrFollower) }
+                CheckedPartition { index, state: Err(ErrorCode::NOT_LEADER_OR_FOLLOWER) }
             }
             checked => checked,
         };

@@ -10,14 +10,15 @@ use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::replica::throttle::Throttling;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset};
 use crate::log::batch::RecordBatch;
 use crate::log::compression::CompressionType;
 use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{
-    CARRIES_V2, DivergingEpoch, FetchPartition, FetchRequest, FetchResponse, FetchedPartition, IsolationLevel,
+    CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition, IsolationLevel,
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
@@ -42,7 +43,7 @@ pub(in crate::broker) struct CheckedPartition {
     /// The index of the partition in the request.
     pub index: usize,
     /// What the fetch can read from the partition, or the error.
-    pub state: Result<ReadState, KafkaError>,
+    pub state: Result<ReadState, ErrorCode>,
 }
 
 /// What a fetch can read from a partition, determined before any records are read.
@@ -134,10 +135,11 @@ impl ReplicaManager {
     }
 
     /// Determines what a fetch can read from one partition. All validation of the partition happens here.
-    fn read_state(&self, fetch: &DelayedFetch, requested: &FetchPartition) -> Result<ReadState, KafkaError> {
+    fn read_state(&self, fetch: &DelayedFetch, requested: &FetchPartition) -> Result<ReadState, ErrorCode> {
         let rules = &self.era.rules;
-        self.check_exists(requested.partition)?;
         self.check_topic_id(requested.partition, requested.topic_id)?;
+        self.check_exists(requested.partition)?;
+        self.check_log_id(requested.partition, requested.topic_id)?;
         let partition = self.hosted(requested.partition)?;
         let follower = fetch.follower();
         let leader_only = follower.is_some() || !rules.follower_reads.served_by_follower(fetch.version);
@@ -153,19 +155,19 @@ impl ReplicaManager {
             && let Stranger::Refuse(error) =
                 rules.unassigned_replica.decide(requested.current_leader_epoch.is_some())
         {
-            return Err(error);
+            return Err(error.into());
         }
         let log_end = partition.log.end_offset();
         let log_start = partition.log.start_offset();
         let diverging = self.divergence(partition, requested)?;
         if requested.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some()) {
-            return Err(KafkaError::OffsetOutOfRange);
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         if diverging.is_none() && requested.fetch_offset > log_end {
-            return Err(KafkaError::OffsetOutOfRange);
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
-        let tells_end = follower.is_some() && rules.planted.tells_the_log_end();
-        let high_watermark = if tells_end { log_end } else { partition.high_watermark };
+        let reports_log_end = follower.is_some() && rules.planted.tells_the_log_end();
+        let high_watermark = if reports_log_end { log_end } else { partition.high_watermark };
         let to_the_end = follower.is_some() || rules.planted.lets_consumers_read_ahead();
         let one_beyond = i64::from(rules.planted.reads_one_beyond());
         let limit = if to_the_end { log_end } else { (high_watermark + one_beyond).min(log_end) };
@@ -272,8 +274,10 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> FetchResponse {
         let requested = fetch.requested.partitions.iter();
-        let partitions = requested.map(|requested| self.refused(fetch, requested, error, env)).collect();
-        FetchResponse::of(partitions).for_version(fetch.version)
+        let mut codes = ErrorCodes::NONE;
+        let partitions =
+            requested.map(|requested| self.refused(fetch, requested, error, &mut codes, env)).collect();
+        FetchResponse { codes, ..FetchResponse::of(partitions) }.for_version(fetch.version)
     }
 
     /// Reads the requested partitions and builds the response. Omits a partition if an earlier response in the fetch
@@ -287,18 +291,18 @@ impl ReplicaManager {
         let mut left = fetch.request.max_bytes;
         let mut at_least_one = true;
         let mut partitions = Vec::new();
-        let mut cut_off = 0;
+        let (mut cut_off, mut codes) = (0, ErrorCodes::NONE);
         for CheckedPartition { index, state } in checked.iter().filter(|checked| !checked.is_unchanged()) {
             let requested = &fetch.requested.partitions[*index];
             let max_bytes = left.min(requested.max_bytes);
             let fetched = match state {
-                Err(error) => self.refused(fetch, requested, *error, env),
+                Err(error) => self.refused(fetch, requested, *error, &mut codes, env),
                 Ok(_) if fetch.version < CARRIES_ZSTD && self.refuses_for_zstd(requested) => {
-                    self.refused(fetch, requested, KafkaError::UnsupportedCompressionType, env)
+                    self.refused(fetch, requested, KafkaError::UnsupportedCompressionType, &mut codes, env)
                 }
                 Ok(state) => match self.records(requested, state, max_bytes, at_least_one, env) {
                     Ok(records) => self.fetched(fetch, requested, state, records, env),
-                    Err(error) => self.refused(fetch, requested, error, env),
+                    Err(error) => self.refused(fetch, requested, error, &mut codes, env),
                 },
             };
             let bytes: u64 = fetched.records.iter().map(RecordBatch::size).sum();
@@ -333,12 +337,12 @@ impl ReplicaManager {
                             RecordsError::Corrupt => KafkaError::CorruptMessage,
                             RecordsError::UnsupportedCompression => KafkaError::UnsupportedCompressionType,
                         };
-                        *fetched = self.refused(fetch, requested, error, env);
+                        *fetched = self.refused(fetch, requested, error, &mut codes, env);
                     }
                 }
             }
         }
-        FetchResponse { cut_off, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+        FetchResponse { cut_off, codes, ..FetchResponse::of(partitions) }.for_version(fetch.version)
     }
 
     /// Returns whether the broker refuses this partition to a client whose Fetch version is too old for zstd. Only the
@@ -415,7 +419,7 @@ impl ReplicaManager {
         };
         let last_stable_offset = match state.committed_only {
             true => Some(state.limit),
-            false if fetch.request.replica_epoch == FetchRequest::REAL_CLIENT => {
+            false if fetch.reads_last_stable_offset => {
                 self.partition(requested.partition).map(|it| it.log.last_stable_offset(state.high_watermark))
             }
             false => None,
@@ -435,13 +439,17 @@ impl ReplicaManager {
         }
     }
 
+    /// Builds the part of a Fetch response that rejects one partition. `codes` are those of the response.
     fn refused(
         &self,
         fetch: &DelayedFetch,
         requested: &FetchPartition,
-        error: KafkaError,
+        code: impl Into<ErrorCode>,
+        codes: &mut ErrorCodes,
         env: &mut Env<'_>,
     ) -> FetchedPartition {
+        let code = code.into();
+        let error = codes.store(requested.partition, code);
         env.note(|| {
             let (replica, offset) = (fetch.request.replica, requested.fetch_offset);
             let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error };

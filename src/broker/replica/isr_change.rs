@@ -24,9 +24,10 @@
 use crate::broker::replica::leader::{IsrProposal, LeaderState, RemoteReplica};
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
+use crate::messages::error_codes::ErrorCodes;
 use crate::node::{Disconnected, Env};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::isr_answer_error::Refused;
@@ -78,7 +79,8 @@ fn transition(tp: TopicPartition, leader: &mut LeaderState, to: Option<IsrPropos
     std::mem::replace(&mut leader.pending, to)
 }
 
-fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, error: KafkaError, env: &mut Env<'_>) {
+fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, code: ErrorCode, env: &mut Env<'_>) {
+    let error = code.closest();
     env.note(|| Note::Replica(tp, ReplicaNote::IsrChangeRefused { wanted, error }));
 }
 
@@ -272,7 +274,7 @@ impl ReplicaManager {
         if waits {
             match written {
                 Ok(version) => self.commit_isr(tp, write.isr.clone(), version, env),
-                Err(error) => self.withdraw_isr(tp, error, env),
+                Err(error) => self.withdraw_isr(tp, error.into(), env),
             }
             if self.raise_high_watermark(tp, env) {
                 self.complete_waiting(tp, env);
@@ -320,7 +322,7 @@ impl ReplicaManager {
     }
 
     /// Drops the pending ISR change after an error, and keeps the committed ISR.
-    fn withdraw_isr(&mut self, tp: TopicPartition, error: KafkaError, env: &mut Env<'_>) {
+    fn withdraw_isr(&mut self, tp: TopicPartition, error: ErrorCode, env: &mut Env<'_>) {
         let leader = self.partition_mut(tp).and_then(Partition::leader_mut);
         let leader = leader.expect("only a leader withdraws an ISR change");
         let proposal = transition(tp, leader, None).expect("a withdrawn ISR change was pending");
@@ -332,6 +334,16 @@ impl ReplicaManager {
     pub fn on_alter_partition_answer(
         &mut self,
         answer: Result<AlterPartitionResponse, Disconnected>,
+        env: &mut Env<'_>,
+    ) {
+        self.on_alter_partition_response(answer, &ErrorCodes::NONE, env);
+    }
+
+    /// Like [`ReplicaManager::on_alter_partition_answer`], for a response with these error codes.
+    pub(in crate::broker) fn on_alter_partition_response(
+        &mut self,
+        answer: Result<AlterPartitionResponse, Disconnected>,
+        codes: &ErrorCodes,
         env: &mut Env<'_>,
     ) {
         if self.is_halted() {
@@ -348,7 +360,7 @@ impl ReplicaManager {
             // Kafka, only the contents are compared. A response to an old request can therefore be taken for the
             // response to a newer, identical one.
             if leader.and_then(|leader| leader.pending.as_ref()) == Some(&change.proposal) {
-                self.on_isr_altered(tp, change.proposal, result, env);
+                self.on_isr_altered(tp, change.proposal, result.map_err(|error| codes.code(tp, error)), env);
             }
         }
         self.exit_if_failed(env);
@@ -358,7 +370,7 @@ impl ReplicaManager {
         &mut self,
         tp: TopicPartition,
         proposal: IsrProposal,
-        result: Result<AlteredPartition, KafkaError>,
+        result: Result<AlteredPartition, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let Some(partition) = self.partition(tp) else { return };
@@ -376,7 +388,7 @@ impl ReplicaManager {
                     self.complete_delayed(tp, env);
                 }
             }
-            Err(error) => match self.era.rules.isr_answer_error.decide(error) {
+            Err(error) => match self.era.rules.isr_answer_error.decide_for(error) {
                 Refused::Pending => note_refusal(tp, proposal.to, error, env),
                 Refused::Withdrawn => self.withdraw_isr(tp, error, env),
                 Refused::Again => {

@@ -63,7 +63,9 @@ impl ReplicaManager {
         for (tp, query, epoch) in request.partitions {
             let listed = match duplicates.contains(&tp) {
                 true => Err(KafkaError::InvalidRequest),
-                false => self.list_offset(tp, query, epoch, (replica, committed_only), version, env),
+                false => {
+                    self.list_offset(tp, query.normalized(), epoch, (replica, committed_only), version, env)
+                }
             };
             if let Err(error) = listed {
                 let note = ReplicaNote::ReadRefused { from, replica, offset: Offset::NONE, error };
@@ -88,6 +90,8 @@ impl ReplicaManager {
             let count = match query {
                 OffsetQuery::Earliest => 1,
                 OffsetQuery::Latest => boundaries.len(),
+                // Version 0 takes any other special timestamp for a time before the first segment.
+                OffsetQuery::MaxTimestamp | OffsetQuery::LatestTiered => 0,
                 OffsetQuery::AtOrAfter(before) => boundaries
                     .iter()
                     .rposition(|(_, modified)| *modified <= before)
@@ -110,14 +114,14 @@ impl ReplicaManager {
         &mut self,
         tp: TopicPartition,
         query: OffsetQuery,
-        asker: Option<LeaderEpoch>,
+        request_epoch: Option<LeaderEpoch>,
         (replica, committed_only): (BrokerId, bool),
         version: i16,
         env: &mut Env<'_>,
     ) -> Result<ListedOffset, KafkaError> {
         let rules = &self.era.rules;
         let partition = self.hosted(tp)?;
-        partition.serves(rules, asker, true)?;
+        partition.serves(rules, request_epoch, true)?;
         let is_client = replica == BrokerId::NONE;
         let (high_watermark, log) = (partition.high_watermark, &partition.log);
         let to_the_end = !is_client || rules.planted.lists_the_log_end();
@@ -147,12 +151,12 @@ impl ReplicaManager {
                 let epoch = log.epochs().first().filter(|entry| entry.start <= start);
                 Ok(listed(start, Timestamp::NONE, epoch.map(|entry| entry.epoch)))
             }
-            OffsetQuery::LATEST_TIERED => Ok(listed(Offset::NONE, Timestamp::NONE, None)),
-            OffsetQuery::AtOrAfter(timestamp) => {
+            OffsetQuery::LatestTiered => Ok(listed(Offset::NONE, Timestamp::NONE, None)),
+            OffsetQuery::AtOrAfter(_) | OffsetQuery::MaxTimestamp => {
                 let limit = rules.offset_by_time.limit(readable, limit);
                 let found = match query {
-                    OffsetQuery::MAX_TIMESTAMP => log.offset_of_max_timestamp(&mut *env.disk),
-                    _ => log.offset_for_timestamp(timestamp, &mut *env.disk),
+                    OffsetQuery::AtOrAfter(timestamp) => log.offset_for_timestamp(timestamp, &mut *env.disk),
+                    _ => log.offset_of_max_timestamp(&mut *env.disk),
                 };
                 let found = match found {
                     Ok(found) => found.filter(|(offset, _)| *offset < limit),

@@ -119,7 +119,7 @@ impl Partition {
         }
     }
 
-    /// Checks that this replica may serve a request (Kafka's `getLocalLog`). `asker` is the current leader epoch that
+    /// Checks that this replica may serve a request (Kafka's `getLocalLog`). `request_epoch` is the current leader epoch that
     /// the sender put in the request.
     ///
     /// # Errors
@@ -129,13 +129,13 @@ impl Partition {
     pub fn serves(
         &self,
         rules: &Rules,
-        asker: Option<LeaderEpoch>,
+        request_epoch: Option<LeaderEpoch>,
         leader_only: bool,
     ) -> Result<(), KafkaError> {
         if rules.planted.serves_anybody() && self.role_is_given() {
             return Ok(());
         }
-        rules.fencing.check(asker, self.leader_epoch)?;
+        rules.fencing.check(request_epoch, self.leader_epoch)?;
         let may = match self.role {
             PartitionRole::Leader(_) => true,
             PartitionRole::Follower { .. } => !leader_only,

@@ -23,12 +23,13 @@
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::log::InvalidRecords;
 use crate::log::batch::RecordSet;
 use crate::log::partition_log::LogError;
 use crate::messages::Response;
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
 use crate::node::{Effect, Env, Purpose, ReplyTo};
 use crate::note::{Note, ReplicaNote};
@@ -46,6 +47,8 @@ const NAMES_LEADER: i16 = 10;
 pub(in crate::broker) struct DelayedProduce {
     recipient: Recipient,
     batches: Vec<PartitionStatus>,
+    /// The error codes that the outcomes of `batches` cannot hold.
+    codes: ErrorCodes,
 }
 
 /// Who requested a log append, and therefore gets its result: a producer, one of this broker's coordinators, or its
@@ -138,7 +141,7 @@ impl ReplicaManager {
         from: NodeId,
         version: i16,
         request: ProduceRequest,
-        refused: Vec<(TopicPartition, KafkaError)>,
+        refused: Vec<(TopicPartition, ErrorCode)>,
         env: &mut Env<'_>,
     ) {
         if !self.is_halted() {
@@ -179,7 +182,7 @@ impl ReplicaManager {
         from: NodeId,
         version: i16,
         request: ProduceRequest,
-        refused: Vec<(TopicPartition, KafkaError)>,
+        refused: Vec<(TopicPartition, ErrorCode)>,
         env: &mut Env<'_>,
     ) {
         if let Some((locked, _)) = request.partitions.iter().find(|(tp, _)| self.is_locked(*tp)) {
@@ -187,14 +190,21 @@ impl ReplicaManager {
             return self.block(locked, Blocked::Produce { reply_to, from, version, request, refused });
         }
         let ProduceRequest { acks, timeout, partitions, topic_ids, .. } = request;
-        let mut batches = Vec::with_capacity(partitions.len());
+        let (mut batches, mut codes) = (Vec::with_capacity(partitions.len()), ErrorCodes::NONE);
         for (tp, records) in partitions {
             let refused = refused.iter().find(|(refused, _)| *refused == tp).map(|(_, error)| *error);
             let topic_id = topic_ids.iter().find(|(topic, _)| *topic == tp.topic).map(|(_, id)| *id);
-            let refused = self.check_topic_id(tp, topic_id).err().or(refused);
-            batches.push(self.append(tp, records, acks, (from, version), refused, env));
+            // Kafka authorizes the transactional id before it resolves the topic ids.
+            let unauthorized =
+                refused.filter(|code| *code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+            let refused = unauthorized.or(self.check_produced_id(tp, topic_id).err()).or(refused);
+            let mut batch = self.append(tp, records, acks, (from, version), refused, env);
+            if let Some(code) = refused {
+                batch.outcome.result = Err(codes.store(tp, code));
+            }
+            batches.push(batch);
         }
-        let produce = DelayedProduce { recipient: Recipient::Producer(reply_to), batches };
+        let produce = DelayedProduce { recipient: Recipient::Producer(reply_to), batches, codes };
         match acks {
             Acks::None if produce.batches.iter().any(|batch| batch.outcome.result.is_err()) => {
                 env.push(Effect::HangUp { connection: reply_to.connection });
@@ -231,7 +241,8 @@ impl ReplicaManager {
         }
         let ForCoordinator { owner, ticket, records, acks, timeout, own } = append;
         let batches = vec![self.append(tp, records, acks, (own, CARRIES_LOG_START), None, env)];
-        let produce = DelayedProduce { recipient: Recipient::Owner(owner, ticket), batches };
+        let produce =
+            DelayedProduce { recipient: Recipient::Owner(owner, ticket), batches, codes: ErrorCodes::NONE };
         match acks {
             Acks::All => self.complete_or_park(produce, timeout, env),
             Acks::None | Acks::Leader => self.complete_produce(produce, env),
@@ -255,17 +266,18 @@ impl ReplicaManager {
         records: RecordSet,
         acks: Acks,
         (from, version): (NodeId, i16),
-        refused: Option<KafkaError>,
+        refused: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) -> PartitionStatus {
         let rules = &self.era.rules;
-        let accepted = refused.map_or_else(|| self.hosted(tp), Err).and_then(|hosted| {
-            Self::validate_produce(hosted, rules, acks)?;
-            hosted.log.validate_records(&records, env.wall).map_err(|invalid| match invalid {
-                InvalidRecords::Timestamp => KafkaError::InvalidTimestamp,
-                InvalidRecords::MissingKey => rules.compacted_topic.refusal(version),
-            })
-        });
+        let accepted =
+            refused.map_or_else(|| self.hosted(tp), |code| Err(code.closest())).and_then(|hosted| {
+                Self::validate_produce(hosted, rules, acks)?;
+                hosted.log.validate_records(&records, env.wall).map_err(|invalid| match invalid {
+                    InvalidRecords::Timestamp => KafkaError::InvalidTimestamp,
+                    InvalidRecords::MissingKey => rules.compacted_topic.error(),
+                })
+            });
         let afterwards =
             accepted == Err(KafkaError::NotEnoughReplicas) && rules.planted.refuses_after_the_append();
         if afterwards {
@@ -447,7 +459,11 @@ impl ReplicaManager {
                     outcome
                 };
                 let partitions = produce.batches.into_iter().map(with_leader).collect();
-                self.reply(reply_to, ProduceResponse::of(partitions), env);
+                self.reply(
+                    reply_to,
+                    Response::with_codes(ProduceResponse::of(partitions), produce.codes),
+                    env,
+                );
             }
             Recipient::Owner(owner, ticket) => {
                 let results = produce.batches.into_iter().map(|batch| (owner, ticket, batch.outcome.result));

@@ -35,7 +35,7 @@ use crate::broker::replica::throttle::Throttles;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::disk::DiskError;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerEpoch, BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::log_manager::{LogManager, OpenError};
 use crate::log::partition_log::LogError;
@@ -144,7 +144,7 @@ pub(in crate::broker) enum Blocked {
         from: NodeId,
         version: i16,
         request: ProduceRequest,
-        refused: Vec<(TopicPartition, KafkaError)>,
+        refused: Vec<(TopicPartition, ErrorCode)>,
     },
     /// A Fetch request that is waiting for a partition's write lock. `may_propose` says whether the fetch may still
     /// cause an ISR expansion. It is false if the fetch has already caused one.

@@ -1,25 +1,28 @@
 //! Checks the topic ids in requests (KIP-516). The ids distinguish a deleted topic from a new topic with the same name.
 //! A request for one of them must not reach a log of the other.
 //!
-//! Kafka returns UNKNOWN_TOPIC_ID or INCONSISTENT_TOPIC_ID. The simulator returns UNKNOWN_TOPIC_OR_PARTITION instead,
-//! which clients, followers and controllers handle in the same way.
+//! | request      | the id is not in the metadata cache | the log has another id |
+//! |--------------|-------------------------------------|------------------------|
+//! | Produce      | UNKNOWN_TOPIC_ID                    | UNKNOWN_TOPIC_ID       |
+//! | Fetch        | UNKNOWN_TOPIC_ID                    | INCONSISTENT_TOPIC_ID  |
+//! | LeaderAndIsr | not checked                         | INCONSISTENT_TOPIC_ID  |
 
 use crate::broker::replica::replica_manager::ReplicaManager;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{TopicId, TopicPartition};
 
 impl ReplicaManager {
-    /// Checks the topic id of a partition in a Produce or Fetch request against the metadata cache and the log.
+    /// Checks that the metadata cache has the topic id that a Produce or Fetch request names.
     #[inline]
     pub(in crate::broker) fn check_topic_id(
         &self,
         tp: TopicPartition,
         id: Option<TopicId>,
-    ) -> Result<(), KafkaError> {
-        if id.is_some() && id != self.metadata.topic_id(tp.topic) {
-            return Err(KafkaError::UnknownTopicOrPartition);
+    ) -> Result<(), ErrorCode> {
+        match id.is_some() && id != self.metadata.topic_id(tp.topic) {
+            true => Err(ErrorCode::UNKNOWN_TOPIC_ID),
+            false => Ok(()),
         }
-        self.check_log_id(tp, id)
     }
 
     /// Checks that the log of a partition has the topic id that a request names, if both have an id
@@ -29,11 +32,18 @@ impl ReplicaManager {
         &self,
         tp: TopicPartition,
         id: Option<TopicId>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let of_log = || self.partition(tp)?.log.topic_id();
         match id.is_some_and(|id| of_log().is_some_and(|of_log| of_log != id)) {
-            true => Err(KafkaError::UnknownTopicOrPartition),
+            true => Err(ErrorCode::INCONSISTENT_TOPIC_ID),
             false => Ok(()),
         }
+    }
+
+    /// Checks the topic id of a partition in a Produce request against the metadata cache and the log.
+    #[inline]
+    pub(super) fn check_produced_id(&self, tp: TopicPartition, id: Option<TopicId>) -> Result<(), ErrorCode> {
+        self.check_topic_id(tp, id)?;
+        self.check_log_id(tp, id).or(Err(ErrorCode::UNKNOWN_TOPIC_ID))
     }
 }

@@ -17,8 +17,8 @@ impl Bench {
         let protocols = vec![("range".into(), write_subscription(&subscription, &self.era))];
         let new = JoinGroupRequest { protocols, ..join("", "a") };
         self.ask(new.clone());
-        if let Some(told) = self.joined().pop() {
-            self.ask(JoinGroupRequest { member: told.member, ..new });
+        if let Some(received) = self.joined().pop() {
+            self.ask(JoinGroupRequest { member: received.member, ..new });
         }
         while self.state() == GroupState::PreparingRebalance {
             self.wait(500);
@@ -145,11 +145,12 @@ fn a_pending_commit_makes_the_offset_unstable() {
     assert_eq!(bench.commit("", -1, 5), None);
     bench.ask(commit("", -1, 6));
     let partitions = Some(vec![TopicPartition::new("t", 0)]);
-    for (require_stable, told) in [(true, Err(KafkaError::UnstableOffsetCommit)), (false, Ok(Offset(5)))] {
+    for (require_stable, received) in [(true, Err(KafkaError::UnstableOffsetCommit)), (false, Ok(Offset(5)))]
+    {
         let partitions = partitions.clone();
         bench.ask(OffsetFetchRequest { group: GROUP.into(), partitions, require_stable });
         let Some((_, Response::OffsetFetch(answer))) = bench.answers().pop() else { panic!("answered") };
         let offset = answer.partitions[0].1.clone().map(|committed| committed.offset);
-        assert_eq!(offset, told, "{require_stable}");
+        assert_eq!(offset, received, "{require_stable}");
     }
 }

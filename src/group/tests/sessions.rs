@@ -34,13 +34,13 @@ fn a_removed_late_member_causes_another_rebalance_up_to_2_0_0() {
         assert_eq!(bench.members(), members[..1], "{release}: the late member is removed");
         bench.sync_all();
         let generation = bench.generation();
-        let mut told = Vec::new();
+        let mut received = Vec::new();
         bench.answers();
         for _ in 0..SESSION / 1_000 {
             bench.wait(1_000);
-            told.extend(bench.heartbeat(&members[0], generation));
+            received.extend(bench.heartbeat(&members[0], generation));
         }
-        assert_eq!(!told.is_empty(), rebalances, "{release}: KAFKA-7196");
+        assert_eq!(!received.is_empty(), rebalances, "{release}: KAFKA-7196");
     }
 }
 

@@ -9,7 +9,8 @@
 //! | from 2.4  | before 8         | INVALID_RECORD  | does not know the code: UNKNOWN_SERVER_ERROR |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
+use crate::messages::ApiKey;
 
 rule! {
     /// Which error a leader returns for a record without a key in a compacted topic.
@@ -24,7 +25,20 @@ rule! {
 /// The lowest Produce request version whose producers recognize the error code INVALID_RECORD.
 const KNOWS_INVALID_RECORDS: i16 = 8;
 
+/// Returns the error that a producer of this release sees in a Produce response that has `code`. A producer that does
+/// not know INVALID_RECORD takes it for UNKNOWN_SERVER_ERROR (`Errors.forCode`).
+pub(crate) fn seen_by_producer(code: ErrorCode, release: Release) -> ErrorCode {
+    let is_unknown = code == ErrorCode::INVALID_RECORD
+        && ApiKey::Produce.newest_version(release) < Some(KNOWS_INVALID_RECORDS);
+    if is_unknown { ErrorCode::UNKNOWN_SERVER_ERROR } else { code }
+}
+
 impl CompactedTopic {
+    /// Returns the error that a leader sends for a record without a key in a compacted topic.
+    pub(crate) fn error(self) -> KafkaError {
+        self.refusal(KNOWS_INVALID_RECORDS)
+    }
+
     /// Returns the error that a producer with this version of Produce sees for a record without a key in a compacted
     /// topic.
     pub fn refusal(self, version: i16) -> KafkaError {

@@ -62,17 +62,17 @@ impl MetadataEpochs {
     /// Decides whether a client accepts a partition's metadata from a Metadata response.
     ///
     /// - `seen`: the newest leader epoch that the client has seen.
-    /// - `told`: the leader epoch in the response.
+    /// - `reported`: the leader epoch in the response.
     /// - `version`: the response's API version.
-    pub fn decide(self, seen: Option<LeaderEpoch>, told: Option<LeaderEpoch>, version: i16) -> Told {
+    pub fn decide(self, seen: Option<LeaderEpoch>, reported: Option<LeaderEpoch>, version: i16) -> Told {
         match self {
-            MetadataEpochs::LastTold => Told::Believe(told),
+            MetadataEpochs::LastTold => Told::Believe(reported),
             _ if self != MetadataEpochs::NewerEpoch && version < MetadataEpochs::RELIABLE => {
                 Told::Believe(None)
             }
-            _ => match (seen, told) {
-                (Some(seen), Some(told)) if told < seen => Told::Ignore,
-                _ => Told::Believe(told),
+            _ => match (seen, reported) {
+                (Some(seen), Some(reported)) if reported < seen => Told::Ignore,
+                _ => Told::Believe(reported),
             },
         }
     }
@@ -87,7 +87,7 @@ mod tests {
         use MetadataEpochs::{LastTold, NewerEpoch, NewerReliableEpoch};
         let epoch = |number: i32| Some(LeaderEpoch(number));
         let believe = |number: i32| Told::Believe(epoch(number));
-        for (seen, told, version, last_told, newer, newer_reliable) in [
+        for (seen, reported, version, last_reported, newer, newer_reliable) in [
             (None, epoch(3), 9, believe(3), believe(3), believe(3)),
             (epoch(2), epoch(3), 9, believe(3), believe(3), believe(3)),
             (epoch(3), epoch(3), 9, believe(3), believe(3), believe(3)),
@@ -95,10 +95,10 @@ mod tests {
             (epoch(4), epoch(3), 8, believe(3), Told::Ignore, Told::Believe(None)),
             (epoch(4), None, 6, Told::Believe(None), Told::Believe(None), Told::Believe(None)),
         ] {
-            let told_by = |rule: MetadataEpochs| rule.decide(seen, told, version);
-            assert_eq!(told_by(LastTold), last_told, "{seen:?} {told:?} {version}");
-            assert_eq!(told_by(NewerEpoch), newer, "{seen:?} {told:?} {version}");
-            assert_eq!(told_by(NewerReliableEpoch), newer_reliable, "{seen:?} {told:?} {version}");
+            let decided_by = |rule: MetadataEpochs| rule.decide(seen, reported, version);
+            assert_eq!(decided_by(LastTold), last_reported, "{seen:?} {reported:?} {version}");
+            assert_eq!(decided_by(NewerEpoch), newer, "{seen:?} {reported:?} {version}");
+            assert_eq!(decided_by(NewerReliableEpoch), newer_reliable, "{seen:?} {reported:?} {version}");
         }
     }
 

@@ -34,10 +34,10 @@ mod tests {
 
     #[test]
     fn the_old_leader_gets_no_leader_and_isr_from_1_1_to_2_0() {
-        for (release, told) in
+        for (release, expected) in
             [(Release::new(1, 0, 2), true), (Release::new(2, 0, 1), false), (Release::new(2, 1, 0), true)]
         {
-            assert_eq!(LeavingLeader::of(release).is_told(), told, "{release}");
+            assert_eq!(LeavingLeader::of(release).is_told(), expected, "{release}");
         }
     }
 }

@@ -41,14 +41,14 @@ mod tests {
 
     #[test]
     fn a_high_watermark_below_the_epoch_start_is_not_the_end() {
-        for (situation, high_watermark, version, told) in [
+        for (situation, high_watermark, version, expected) in [
             ("caught up", 5, 5, Ok(())),
             ("behind", 3, 5, Err(KafkaError::OffsetNotAvailable)),
             ("behind, an old client asks", 3, 4, Err(KafkaError::LeaderNotAvailable)),
         ] {
             let of = |rule: EndOffset| rule.known(Offset(high_watermark), Offset(5), version);
             assert_eq!(of(EndOffset::HighWatermark), Ok(()), "{situation}");
-            assert_eq!(of(EndOffset::WaitsForEpochStart), told, "{situation}");
+            assert_eq!(of(EndOffset::WaitsForEpochStart), expected, "{situation}");
         }
     }
 }

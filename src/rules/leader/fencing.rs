@@ -17,15 +17,19 @@ rule! {
 }
 
 impl Fencing {
-    /// Checks the leader epoch of a request (`asker`) against the replica's `own` epoch. A request without an epoch is
+    /// Checks the leader epoch of a request (`request_epoch`) against the replica's `own` epoch. A request without an epoch is
     /// never rejected (`Partition.checkCurrentLeaderEpoch`).
     ///
     /// # Errors
     /// FENCED_LEADER_EPOCH for an older epoch, and UNKNOWN_LEADER_EPOCH for a newer one.
-    pub fn check(self, asker: Option<LeaderEpoch>, own: LeaderEpoch) -> Result<(), KafkaError> {
-        match (self, asker) {
-            (Fencing::LeaderEpoch, Some(asker)) if asker < own => Err(KafkaError::FencedLeaderEpoch),
-            (Fencing::LeaderEpoch, Some(asker)) if asker > own => Err(KafkaError::UnknownLeaderEpoch),
+    pub fn check(self, request_epoch: Option<LeaderEpoch>, own: LeaderEpoch) -> Result<(), KafkaError> {
+        match (self, request_epoch) {
+            (Fencing::LeaderEpoch, Some(request_epoch)) if request_epoch < own => {
+                Err(KafkaError::FencedLeaderEpoch)
+            }
+            (Fencing::LeaderEpoch, Some(request_epoch)) if request_epoch > own => {
+                Err(KafkaError::UnknownLeaderEpoch)
+            }
             (Fencing::None | Fencing::LeaderEpoch, _) => Ok(()),
         }
     }
@@ -39,15 +43,19 @@ mod tests {
     fn only_an_epoch_that_differs_is_refused_and_only_from_kip_320_on() {
         let fenced = Err(KafkaError::FencedLeaderEpoch);
         let unknown = Err(KafkaError::UnknownLeaderEpoch);
-        for (situation, asker, own, none, leader_epoch) in [
+        for (situation, request_epoch, own, none, leader_epoch) in [
             ("the request has no epoch", None, 3, Ok(()), Ok(())),
             ("both agree", Some(3), 3, Ok(()), Ok(())),
             ("the sender missed an election", Some(2), 3, Ok(()), fenced),
             ("the receiver missed an election", Some(4), 3, Ok(()), unknown),
         ] {
-            let asker = asker.map(LeaderEpoch);
-            assert_eq!(Fencing::None.check(asker, LeaderEpoch(own)), none, "{situation}");
-            assert_eq!(Fencing::LeaderEpoch.check(asker, LeaderEpoch(own)), leader_epoch, "{situation}");
+            let request_epoch = request_epoch.map(LeaderEpoch);
+            assert_eq!(Fencing::None.check(request_epoch, LeaderEpoch(own)), none, "{situation}");
+            assert_eq!(
+                Fencing::LeaderEpoch.check(request_epoch, LeaderEpoch(own)),
+                leader_epoch,
+                "{situation}"
+            );
         }
     }
 }

@@ -8,7 +8,7 @@
 //! - From 3.2.1 (KAFKA-14010) the leader removes the failed change from the queue before it retries.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 
 rule! {
     /// What a leader does when the controller fails an ISR change with an unexpected error.
@@ -36,22 +36,28 @@ pub enum Refused {
 impl IsrAnswerError {
     /// Returns what the leader does with an ISR change that failed with `error`.
     pub fn decide(self, error: KafkaError) -> Refused {
+        self.decide_for(error.into())
+    }
+
+    /// Like [`IsrAnswerError::decide`], for any error code.
+    pub(crate) fn decide_for(self, error: ErrorCode) -> Refused {
         match (self, error) {
             // These errors mean that the leader's partition state is stale. The leader keeps the ISR change pending,
             // because the controller is about to send the current state.
             (
                 _,
-                KafkaError::UnknownTopicOrPartition
-                | KafkaError::FencedLeaderEpoch
-                | KafkaError::InvalidUpdateVersion
-                | KafkaError::InvalidRequest
-                | KafkaError::NewLeaderElected,
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+                | ErrorCode::UNKNOWN_TOPIC_ID
+                | ErrorCode::FENCED_LEADER_EPOCH
+                | ErrorCode::INVALID_UPDATE_VERSION
+                | ErrorCode::INVALID_REQUEST
+                | ErrorCode::NEW_LEADER_ELECTED,
             )
             | (IsrAnswerError::StaysPending, _) => Refused::Pending,
             (IsrAnswerError::Withdraws, _)
             | (
                 IsrAnswerError::SendsAgain,
-                KafkaError::IneligibleReplica | KafkaError::OperationNotAttempted,
+                ErrorCode::INELIGIBLE_REPLICA | ErrorCode::OPERATION_NOT_ATTEMPTED,
             ) => Refused::Withdrawn,
             (IsrAnswerError::SendsAgain, _) => Refused::Again,
         }

@@ -21,16 +21,16 @@ rule! {
 }
 
 impl LiveBrokers {
-    /// Computes which brokers a broker treats as alive after an UpdateMetadata request. `told` is the request's list of
+    /// Computes which brokers a broker treats as alive after an UpdateMetadata request. `reported` is the request's list of
     /// live brokers, and is modified in place to hold the result. `before` is the list that the broker used until now.
-    pub fn correct(self, told: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
+    pub fn correct(self, reported: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
         match self {
             LiveBrokers::ToldLast => {}
             LiveBrokers::EverTold => {
                 let is_missing =
-                    |(broker, _): &&(BrokerId, NodeId)| told.iter().all(|(known, _)| known != broker);
+                    |(broker, _): &&(BrokerId, NodeId)| reported.iter().all(|(known, _)| known != broker);
                 let missing: Vec<_> = before.iter().filter(is_missing).copied().collect();
-                told.extend(missing);
+                reported.extend(missing);
             }
         }
     }
@@ -47,16 +47,16 @@ mod tests {
         // Each row of this test has four lists of live brokers:
         //
         // - `before`: the list that a broker has.
-        // - `told`: the list that it then receives in an UpdateMetadata request.
+        // - `reported`: the list that it then receives in an UpdateMetadata request.
         // - `last`: the expected result if the new list replaces the old one (`ToldLast`).
         // - `ever`: the expected result if the lists are merged (`EverTold`).
-        for (before, told, last, ever) in [
+        for (before, reported, last, ever) in [
             (vec![], vec![1, 2], vec![1, 2], vec![1, 2]),
             (vec![1, 2, 3], vec![1, 3], vec![1, 3], vec![1, 3, 2]),
             (vec![1], vec![1, 2], vec![1, 2], vec![1, 2]),
         ] {
             for (rule, expected) in [(LiveBrokers::ToldLast, last), (LiveBrokers::EverTold, ever)] {
-                let mut list = ids(&told);
+                let mut list = ids(&reported);
                 rule.correct(&mut list, &ids(&before));
                 assert_eq!(list, ids(&expected), "{rule:?}");
             }

@@ -29,6 +29,8 @@ pub mod reelected_leader;
 pub mod refused_follower;
 pub mod session_epochs;
 pub mod session_order;
+#[cfg(feature = "wire")]
+pub(crate) mod special_timestamps;
 pub mod stale_high_watermark;
 pub mod timestamp_limit;
 pub mod unassigned_member;

@@ -19,12 +19,12 @@ rule! {
 }
 
 impl StaleHighWatermark {
-    /// Returns whether the leader responds to a follower's fetch at once, even without records. `told` is the high
+    /// Returns whether the leader responds to a follower's fetch at once, even without records. `last_sent` is the high
     /// watermark that the leader last sent to the follower.
-    pub fn answers_at_once(self, told: Offset, high_watermark: Offset) -> bool {
+    pub fn answers_at_once(self, last_sent: Offset, high_watermark: Offset) -> bool {
         match self {
             StaleHighWatermark::Waits => false,
-            StaleHighWatermark::AnsweredAtOnce => told < high_watermark,
+            StaleHighWatermark::AnsweredAtOnce => last_sent < high_watermark,
         }
     }
 }
@@ -36,9 +36,10 @@ mod tests {
 
     #[test]
     fn only_2_4_and_2_5_respond_at_once() {
-        for (situation, told, waits, at_once) in [("knows it", 5, false, false), ("does not", 4, false, true)]
+        for (situation, last_sent, waits, at_once) in
+            [("knows it", 5, false, false), ("does not", 4, false, true)]
         {
-            let of = |rule: StaleHighWatermark| rule.answers_at_once(Offset(told), Offset(5));
+            let of = |rule: StaleHighWatermark| rule.answers_at_once(Offset(last_sent), Offset(5));
             assert_eq!(of(StaleHighWatermark::Waits), waits, "{situation}");
             assert_eq!(of(StaleHighWatermark::AnsweredAtOnce), at_once, "{situation}");
         }

@@ -22,9 +22,9 @@ rule! {
 
 impl CommitNews {
     /// Returns whether the KRaft leader responds to a fetch of the metadata log although there are no new records.
-    /// `told` is the high watermark in the request, and `committed` is the leader's.
-    pub fn answers(self, told: Option<Offset>, committed: Option<Offset>) -> bool {
-        self == CommitNews::AtOnce && told < committed
+    /// `last_sent` is the high watermark in the request, and `committed` is the leader's.
+    pub fn answers(self, last_sent: Option<Offset>, committed: Option<Offset>) -> bool {
+        self == CommitNews::AtOnce && last_sent < committed
     }
 }
 
@@ -36,13 +36,17 @@ mod tests {
     #[test]
     fn a_higher_high_watermark_completes_a_fetch_from_4_1_on() {
         let (known, newer) = (Some(Offset(7)), Some(Offset(8)));
-        for (release, told, answers) in [
+        for (release, last_sent, answers) in [
             (Release::new(4, 0, 1), known, false),
             (Release::new(4, 1, 0), known, true),
             (Release::new(4, 1, 0), newer, false),
             (Release::new(4, 1, 0), None, true),
         ] {
-            assert_eq!(CommitNews::of(release).answers(told, newer), answers, "{release} knows {told:?}");
+            assert_eq!(
+                CommitNews::of(release).answers(last_sent, newer),
+                answers,
+                "{release} knows {last_sent:?}"
+            );
         }
     }
 }

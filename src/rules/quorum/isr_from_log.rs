@@ -27,9 +27,9 @@ rule! {
 
 impl IsrFromLog {
     /// Returns whether a partition leader keeps its pending ISR change when it reads an ISR from the metadata log.
-    /// `told` is the partition epoch of the ISR in the metadata log, and `own` is that of the leader's current ISR.
-    pub fn keeps_change(self, told: ZkVersion, own: ZkVersion) -> bool {
-        self == IsrFromLog::Kept && told == own
+    /// `in_log` is the partition epoch of the ISR in the metadata log, and `own` is that of the leader's current ISR.
+    pub fn keeps_change(self, in_log: ZkVersion, own: ZkVersion) -> bool {
+        self == IsrFromLog::Kept && in_log == own
     }
 }
 
@@ -39,10 +39,10 @@ mod tests {
 
     #[test]
     fn a_known_isr_discards_the_pending_change_in_every_release() {
-        for (situation, told, forgotten, kept) in
+        for (situation, in_log, forgotten, kept) in
             [("same version", 7, false, true), ("newer version", 8, false, false)]
         {
-            let of = |rule: IsrFromLog| rule.keeps_change(ZkVersion(told), ZkVersion(7));
+            let of = |rule: IsrFromLog| rule.keeps_change(ZkVersion(in_log), ZkVersion(7));
             assert_eq!((of(IsrFromLog::Forgotten), of(IsrFromLog::Kept)), (forgotten, kept), "{situation}");
         }
     }

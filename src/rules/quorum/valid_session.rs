@@ -25,9 +25,9 @@ rule! {
 
 impl ValidSession {
     /// Returns whether the KRaft controller rejects the registration of a restarted broker because of the broker's
-    /// previous session. `heard_lately` is true if the previous session has not expired.
-    pub fn blocks(self, heard_lately: bool, fenced: bool) -> bool {
-        heard_lately && (self != ValidSession::Unfenced || !fenced)
+    /// previous session. `has_recent_heartbeat` is true if the previous session has not expired.
+    pub fn blocks(self, has_recent_heartbeat: bool, fenced: bool) -> bool {
+        has_recent_heartbeat && (self != ValidSession::Unfenced || !fenced)
     }
 
     /// Returns whether a newly active controller starts a session for a registered broker.

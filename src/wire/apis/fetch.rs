@@ -9,12 +9,12 @@
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::fetch::{
-    AbortedTransaction, FetchMetadata, FetchPartition, FetchRequest, FetchResponse, FetchedPartition,
-    HAS_SESSIONS, IsolationLevel,
+    AbortedTransaction, FetchMetadata, FetchPartition, FetchRequest, FetchResponse, HAS_SESSIONS,
+    IsolationLevel,
 };
 use crate::time::Micros;
 use crate::wire::Refusal;
@@ -127,19 +127,20 @@ fn forgotten(
 }
 
 impl Fetch {
-    fn respond(self, response: FetchResponse, context: &mut Context<'_>) -> Struct {
+    fn respond(self, mut response: FetchResponse, context: &mut Context<'_>) -> Struct {
         let mut leaders = Leaders::default();
         let mut partitions = Vec::with_capacity(response.partitions.len());
-        for fetched in response.partitions {
-            let Some(topic) = self.topic_key(&fetched, context) else {
+        for fetched in std::mem::take(&mut response.partitions) {
+            let error = response.error_of(&fetched);
+            let Some(topic) = self.topic_key(fetched.partition, error, context) else {
                 return fields! { ErrorCode: KafkaError::FetchSessionIdNotFound };
             };
             let number = fetched.partition.partition;
-            let error = fetched.error.map(|error| match error {
-                KafkaError::KafkaStorageError if context.version < KNOWS_STORAGE_ERROR => {
-                    KafkaError::NotLeaderOrFollower.into()
+            let error = error.map(|error| match error {
+                ErrorCode::KAFKA_STORAGE_ERROR if context.version < KNOWS_STORAGE_ERROR => {
+                    ErrorCode::NOT_LEADER_OR_FOLLOWER
                 }
-                _ => topic.error(error, number, context),
+                _ => error,
             });
             let has_aborted = self.isolation == IsolationLevel::ReadCommitted && error.is_none();
             let aborted = |it: &AbortedTransaction| fields! { ProducerId: it.producer_id, FirstOffset: it.first_offset };
@@ -158,7 +159,7 @@ impl Fetch {
         }
         RESPONSE.write(partitions.into_iter().chain(self.refused)).and(fields! {
             ThrottleTimeMs: i32::try_from(response.throttle_time.millis()).unwrap_or(i32::MAX),
-            ErrorCode: response.error,
+            ErrorCode: response.error_code(),
             SessionId: response.session,
             NodeEndpoints: leaders.endpoints(context),
         })
@@ -166,13 +167,26 @@ impl Fetch {
 
     /// Returns the topic name or id under which the response lists a fetched partition. Returns `None` if only the
     /// fetch session names the partition, the broker reports it as unknown, and its topic has had several ids.
-    fn topic_key(&self, fetched: &FetchedPartition, context: &Context<'_>) -> Option<TopicKey> {
-        let topic = fetched.partition.topic;
+    fn topic_key(
+        &self,
+        partition: TopicPartition,
+        error: Option<ErrorCode>,
+        context: &Context<'_>,
+    ) -> Option<TopicKey> {
+        let topic = partition.topic;
         if context.version < HAS_TOPIC_IDS {
             return Some(TopicKey::Name(topic.name().into()));
         }
-        let id = self.ids.get(&fetched.partition).or_else(|| match context.ids_of(topic) {
-            [_, _, ..] if fetched.error == Some(KafkaError::UnknownTopicOrPartition) => None,
+        let is_unknown = matches!(
+            error,
+            Some(
+                ErrorCode::UNKNOWN_TOPIC_ID
+                    | ErrorCode::INCONSISTENT_TOPIC_ID
+                    | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+            )
+        );
+        let id = self.ids.get(&partition).or_else(|| match context.ids_of(topic) {
+            [_, _, ..] if is_unknown => None,
             ids => ids.last(),
         });
         id.copied().map(TopicKey::Id)

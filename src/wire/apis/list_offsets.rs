@@ -2,30 +2,16 @@
 
 use super::Translation;
 use super::partitions::{Requested, TOPICS, isolation_level, leader_epoch};
-use crate::era::Release;
+
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::BrokerId;
-use crate::messages::ApiKey;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
 use crate::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
+use crate::rules::leader::special_timestamps;
 use crate::time::Timestamp;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-
-/// The special timestamps, each with the first version that has it. Without tiered storage, the earliest local offset
-/// (-4) is the log start offset, and the earliest offset pending upload (-6) does not exist.
-const SPECIAL_TIMESTAMPS: [(i64, i16, OffsetQuery); 6] = [
-    (-1, 0, OffsetQuery::Latest),
-    (-2, 0, OffsetQuery::Earliest),
-    (-3, 7, OffsetQuery::MAX_TIMESTAMP),
-    (-4, 8, OffsetQuery::Earliest),
-    (-5, 9, OffsetQuery::LATEST_TIERED),
-    (-6, 11, OffsetQuery::LATEST_TIERED),
-];
-
-/// The releases that refuse a negative timestamp which the request's version does not define (KAFKA-17331).
-const CHECKS_TIMESTAMP_VERSION: &[(Release, Release)] = &[(Release::new(3, 9, 0), Release::NEXT)];
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let listed = TOPICS.read(request, context)?;
@@ -36,7 +22,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let (mut requested, mut partitions) = (Vec::new(), Vec::new());
     for (mut one, fields) in listed {
         let query =
-            isolation.ok_or(KafkaError::UnknownServerError).and(query(fields.i64("Timestamp"), context));
+            special_timestamps::query(Timestamp(fields.i64("Timestamp")), context.version, context.release);
+        let query = isolation.ok_or(KafkaError::UnknownServerError).and(query);
         match (one.partition, query) {
             (Ok(partition), Ok(query)) => {
                 partitions.push((partition, query, leader_epoch(fields, "CurrentLeaderEpoch")));
@@ -58,22 +45,6 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
             }
         })
     }))
-}
-
-/// Converts the timestamp of a ListOffsets request to an offset query. Before Kafka 3.9, a broker accepts its special
-/// timestamps in every request version, and any other negative timestamp finds the first record.
-fn query(timestamp: i64, context: &Context<'_>) -> Result<OffsetQuery, KafkaError> {
-    let is_checked = context.release.is_in(CHECKS_TIMESTAMP_VERSION);
-    let version =
-        if is_checked { Some(context.version) } else { ApiKey::ListOffsets.newest_version(context.release) };
-    match SPECIAL_TIMESTAMPS
-        .iter()
-        .find(|(special, since, _)| *special == timestamp && Some(*since) <= version)
-    {
-        Some((.., query)) => Ok(*query),
-        None if timestamp < 0 && is_checked => Err(KafkaError::UnsupportedVersion),
-        None => Ok(OffsetQuery::AtOrAfter(Timestamp(timestamp).max(Timestamp::NONE))),
-    }
 }
 
 /// Translates version 0. Kafka fails with an unexpected exception if the number of offsets is negative.

@@ -83,18 +83,6 @@ impl TopicKey {
             }
         }
     }
-
-    /// Returns the code for a broker's error. The simulated broker does not distinguish an unknown topic id from an
-    /// unknown partition.
-    pub fn error(&self, error: KafkaError, number: i32, context: &Context<'_>) -> ErrorCode {
-        let is_listed = |id| context.has_listed_partition(id, number);
-        match error {
-            KafkaError::UnknownTopicOrPartition if self.id().is_some_and(is_listed) => {
-                ErrorCode::UNKNOWN_TOPIC_ID
-            }
-            _ => error.into(),
-        }
-    }
 }
 
 impl Layout {
@@ -187,7 +175,11 @@ impl Layout {
         self.write(requested.into_iter().map(|one| {
             let error = one.partition.map_or_else(Some, |partition| {
                 let error = *errors.get(&partition)?;
-                Some(error.known().map_or(error, |known| one.topic.error(known, one.number, context)))
+                // A commit reaches the broker without topic ids. A listed partition is unknown if its topic is deleted.
+                let was_listed =
+                    one.topic.id().is_some_and(|id| context.has_listed_partition(id, one.number));
+                let is_deleted = was_listed && error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+                Some(if is_deleted { ErrorCode::UNKNOWN_TOPIC_ID } else { error })
             });
             (one.topic, one.number, Struct(vec![(name, error.into())]))
         }))

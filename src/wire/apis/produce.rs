@@ -1,7 +1,7 @@
 //! Produce: a client's record bytes become validated record sets.
 //!
 //! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the
-//! rejection appears in the run's story (its readable event log).
+//! rejection appears in the run's story.
 //!
 //! Left out: the error message of version 8, and its record errors other than a missing key (KIP-467); writes to
 //! internal topics with the `client.id` `__admin_client`.
@@ -38,8 +38,6 @@ const CHECKS_BATCHES_WHEN_PARSING: &[(Release, Release)] =
 const CHECKS_SINGLE_PRODUCER: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
 /// The releases that send NOT_LEADER_OR_FOLLOWER instead of KAFKA_STORAGE_ERROR up to Produce version 3.
 const HIDES_STORAGE_ERROR: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 8, 0))];
-/// The releases that have the error code INVALID_RECORD.
-const HAS_INVALID_RECORD: &[(Release, Release)] = &[(Release::new(2, 4, 0), Release::NEXT)];
 
 /// The most record errors in one response. The limit keeps a small compressed request from causing a huge response.
 const MOST_RECORD_ERRORS: usize = 10_000;
@@ -71,9 +69,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let producers: BTreeSet<_> =
         parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect();
     let request_error = match producers.len() {
-        1.. if transactional_id.is_none() => Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
-        2.. if release.is_in(CHECKS_SINGLE_PRODUCER) => Some(KafkaError::InvalidProducerIdMapping.into()),
-        _ => acks.is_none().then_some(KafkaError::InvalidRequiredAcks.into()),
+        2.. if transactional_id.is_some() && release.is_in(CHECKS_SINGLE_PRODUCER) => {
+            Some(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
+        }
+        _ => acks.is_none().then_some(ErrorCode::INVALID_REQUIRED_ACKS),
     };
     let (mut partitions, mut topic_ids, mut decompressed) = (Vec::new(), BTreeMap::new(), 0);
     for (one, records) in requested.iter_mut().zip(parsed) {
@@ -120,25 +119,25 @@ fn respond(
     context: &Context<'_>,
 ) -> Struct {
     let mut leaders = Leaders::default();
-    let outcomes = response.partitions.into_iter().zip(sent);
+    let outcomes = response.partitions.iter().zip(sent);
     let mut errors_left = MOST_RECORD_ERRORS;
-    let topics = RESPONSE.write_in_order(requested, outcomes, |one, outcome| match outcome {
+    let topics = RESPONSE.write_in_order(requested, outcomes, |_, outcome| match outcome {
         Err(error) => fields! { ErrorCode: error, BaseOffset: -1 },
-        Ok((
-            ProduceOutcome { partition, result, log_append_time, log_start_offset, current_leader },
-            records,
-        )) => {
+        Ok((outcome, records)) => {
+            let ProduceOutcome { partition, log_append_time, log_start_offset, current_leader, .. } =
+                *outcome;
+            let result = response.result_of(outcome);
             let is_refused = records.entries()[0].refusal().is_some();
             // The leader returns INVALID_RECORD for well-formed records only if the topic requires keys.
-            let record_errors = match !is_refused && result == Err(KafkaError::InvalidRecord) {
+            let record_errors = match !is_refused && result == Err(ErrorCode::INVALID_RECORD) {
                 true => missing_keys(&records, partition, errors_left),
                 false => Vec::new(),
             };
             errors_left -= record_errors.len();
-            let error = result.err().map(|error| as_sent(error, is_refused, context));
-            let current_leader = current_leader.filter(|_| error == Some(KafkaError::NotLeaderOrFollower));
+            let error = result.err().map(|error| as_sent(error, context));
+            let current_leader = current_leader.filter(|_| error == Some(ErrorCode::NOT_LEADER_OR_FOLLOWER));
             fields! {
-                ErrorCode: error.map(|error| one.topic.error(error, one.number, context)),
+                ErrorCode: error,
                 BaseOffset: result.map_or(-1, |offset| offset.0),
                 LogAppendTimeMs: log_append_time.map(|time| time.0),
                 LogStartOffset: log_start_offset,
@@ -164,18 +163,11 @@ fn missing_keys(set: &RecordSet, partition: TopicPartition, most: usize) -> Vec<
     without_key.take(most).map(|(index, _)| error(index)).collect()
 }
 
-/// Returns the error that Kafka sends in this version for an error of the simulated broker.
-fn as_sent(error: KafkaError, is_refused: bool, context: &Context<'_>) -> KafkaError {
-    let Context { version, release, .. } = *context;
+/// Returns the code under which a response of this version reports an error.
+fn as_sent(error: ErrorCode, context: &Context<'_>) -> ErrorCode {
+    let is_hidden = context.version <= 3 && context.release.is_in(HIDES_STORAGE_ERROR);
     match error {
-        KafkaError::KafkaStorageError if version <= 3 && release.is_in(HIDES_STORAGE_ERROR) => {
-            KafkaError::NotLeaderOrFollower
-        }
-        // For a record without a key, the simulated broker returns UNKNOWN_SERVER_ERROR before Produce v8, because that
-        // is how an old Java producer reports INVALID_RECORD. On the wire, Kafka sends INVALID_RECORD in every version.
-        KafkaError::UnknownServerError if !is_refused && version < 8 && release.is_in(HAS_INVALID_RECORD) => {
-            KafkaError::InvalidRecord
-        }
+        ErrorCode::KAFKA_STORAGE_ERROR if is_hidden => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         _ => error,
     }
 }

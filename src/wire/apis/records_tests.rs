@@ -3,12 +3,13 @@
 use super::{Translation, offered};
 use crate::command::ProducerRecord;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::log::records;
 use crate::messages::api_versions::ApiVersionsResponse;
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{CurrentLeader, FetchMetadata, FetchResponse, FetchedPartition};
 use crate::messages::list_offsets::{ListOffsetsResponse, OffsetQuery};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, OffsetsForLeaderEpochResponse};
@@ -40,7 +41,7 @@ impl Client {
         client.cluster.addresses.insert(BrokerId(2), ("host".into(), 9092));
         client.context().learn_rack(BrokerId(2), Some("east".into()));
         client.context().learn_topic_id(Topic::new("t"), ID);
-        client.context().learn_partition_count(ID, 1);
+
         client
     }
 
@@ -97,17 +98,21 @@ fn produce(acks: i16, id: TopicId, partition: i32, records: Bytes) -> Struct {
 }
 
 /// Returns a mock broker that responds to Produce with `result`. A placeholder for invalid records gets its own error.
-fn appending(result: Result<Offset, KafkaError>) -> impl Fn(Request) -> Response {
+fn appending(result: Result<Offset, ErrorCode>) -> impl Fn(Request) -> Response {
     move |request| {
         let Request::Produce(request) = request else { panic!("{request:?}") };
+        let mut codes = ErrorCodes::NONE;
         let outcome = |(partition, set): (TopicPartition, RecordSet)| ProduceOutcome {
             partition,
-            result: set.entries()[0].refusal().map_or(result, Err),
+            result: set.entries()[0]
+                .refusal()
+                .map_or(result.map_err(|code| codes.store(partition, code)), Err),
             log_append_time: None,
             log_start_offset: None,
             current_leader: Some(CurrentLeader { leader: Some(BrokerId(2)), epoch: LeaderEpoch(4) }),
         };
-        ProduceResponse::of(request.partitions.into_iter().map(outcome).collect()).into()
+        let response = ProduceResponse::of(request.partitions.into_iter().map(outcome).collect());
+        Response::with_codes(response, codes)
     }
 }
 
@@ -123,7 +128,7 @@ fn produce_works_in_every_version_and_names_the_new_leader() {
         let mut call =
             |result| client.call(produce(-1, ID, 0, bytes.clone()), appending(result)).unwrap().unwrap();
         assert_eq!(produced(&call(Ok(Offset(8)))), (0, 8), "v{version}");
-        let moved = call(Err(KafkaError::NotLeaderOrFollower));
+        let moved = call(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         let leaders = moved.structs("NodeEndpoints").iter().map(|node| (node.i32("Port"), node.str("Rack")));
         let expected = if version < 10 { vec![] } else { vec![(9092, "east".into())] };
         assert_eq!((produced(&moved), leaders.collect()), ((6, -1), expected));
@@ -134,18 +139,20 @@ fn produce_works_in_every_version_and_names_the_new_leader() {
 fn produce_returns_the_error_codes_of_kafka() {
     let set = record_set(MessageFormat::V2);
     let (good, in_transaction) = (bytes_of(&set), records::transactional(&set.entries()[0], (7, 0)));
-    let (appended, unknown) = (Ok(Offset(0)), Err(KafkaError::UnknownTopicOrPartition));
+    let (appended, unknown) = (Ok(Offset(0)), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+    let unauthorized = Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     for (release, version, request, result, code) in [
         ("4.4", 13, produce(2, ID, 0, good.clone()), appended, 21),
         ("4.4", 13, produce(1, TopicId(9), 0, good.clone()), appended, 100),
-        ("4.4", 13, produce(1, ID, 0, good.clone()), unknown, 100),
+        ("4.4", 13, produce(1, ID, 0, good.clone()), Err(ErrorCode::UNKNOWN_TOPIC_ID), 100),
+        ("4.4", 13, produce(1, ID, 0, good.clone()), unknown, 3),
         ("4.4", 13, produce(1, ID, 2_000_000_000, good.clone()), unknown, 3),
         ("4.4", 12, produce(1, ID, -1, good.clone()), appended, 3),
         ("4.4", 9, produce(1, ID, 0, Bytes::new()), appended, 87),
         ("4.4", 9, produce(1, ID, 0, good.repeat(2).into()), appended, 87),
-        ("4.4", 9, produce(1, ID, 0, bytes_of(&in_transaction.into())), appended, 53),
-        ("4.4", 7, produce(1, ID, 0, good.clone()), Err(KafkaError::UnknownServerError), 87),
-        ("2.3", 3, produce(1, ID, 0, good.clone()), Err(KafkaError::KafkaStorageError), 6),
+        ("4.4", 9, produce(1, ID, 0, bytes_of(&in_transaction.into())), unauthorized, 53),
+        ("4.4", 7, produce(1, ID, 0, good.clone()), Err(ErrorCode::INVALID_RECORD), 87),
+        ("2.3", 3, produce(1, ID, 0, good.clone()), Err(ErrorCode::KAFKA_STORAGE_ERROR), 6),
     ] {
         let response =
             Client::new(ApiKey::Produce, release, version).call(request.clone(), appending(result));
@@ -173,9 +180,9 @@ fn produce_names_the_records_that_a_compacted_topic_rejects() {
         partition.structs("RecordErrors").iter().map(|error| error.i32("BatchIndex")).collect()
     };
     let keys = [Some("a"), None, Some(""), None];
-    assert_eq!(rejected(&keys, Err(KafkaError::InvalidRecord)), [1, 3]);
+    assert_eq!(rejected(&keys, Err(ErrorCode::INVALID_RECORD)), [1, 3]);
     assert!(rejected(&keys, Ok(Offset(0))).is_empty());
-    assert_eq!(rejected(&[None; 10_001], Err(KafkaError::InvalidRecord)).len(), 10_000);
+    assert_eq!(rejected(&[None; 10_001], Err(ErrorCode::INVALID_RECORD)).len(), 10_000);
 }
 
 #[test]
@@ -286,12 +293,12 @@ fn a_session_follows_a_topic_to_its_new_id() {
 fn list_offsets_knows_the_special_timestamps_of_each_version() {
     for (release, version, timestamp, expected) in [
         ("4.4", 1, -1, Some(OffsetQuery::Latest)),
-        ("4.4", 7, -3, Some(OffsetQuery::MAX_TIMESTAMP)),
+        ("4.4", 7, -3, Some(OffsetQuery::MaxTimestamp)),
         ("4.4", 6, -3, None),
         ("4.4", 8, -4, Some(OffsetQuery::Earliest)),
-        ("4.4", 11, -6, Some(OffsetQuery::LATEST_TIERED)),
+        ("4.4", 11, -6, Some(OffsetQuery::LatestTiered)),
         ("4.4", 11, i64::MIN, None),
-        ("3.4", 1, -3, Some(OffsetQuery::MAX_TIMESTAMP)),
+        ("3.4", 1, -3, Some(OffsetQuery::MaxTimestamp)),
         ("2.8", 6, -3, Some(OffsetQuery::AtOrAfter(Timestamp::NONE))),
     ] {
         let broker = |request| {

@@ -17,6 +17,7 @@ use crate::engine::kernel::hash::{RunningHash, two};
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use kafka::log::batch::{RecordBatch, RecordSet};
+use kafka::messages::error_codes::{ErrorCodes, ErrorField};
 use kafka::messages::fetch::{FetchMetadata, IsolationLevel};
 use kafka::messages::leader_and_isr::LeaderAndIsrPartition;
 use kafka::messages::list_offsets::OffsetQuery;
@@ -151,6 +152,8 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
                     OffsetQuery::Earliest => -2i64 as u64,
                     OffsetQuery::Latest => -1i64 as u64,
                     OffsetQuery::AtOrAfter(timestamp) => timestamp.0 as u64,
+                    OffsetQuery::MaxTimestamp => -3i64 as u64,
+                    OffsetQuery::LatestTiered => -5i64 as u64,
                 });
                 hash.put_two(epoch(*current), 0);
             }
@@ -270,6 +273,10 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
 pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
+    }
+    let (response, codes) = response.parts();
+    if !codes.is_empty() {
+        error_codes(hash, codes);
     }
     match response {
         Response::None => head(hash, 255, 0, 0),
@@ -467,6 +474,19 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
     }
     if response.throttle_time().0 > 0 {
         hash.put(response.throttle_time().0);
+    }
+}
+
+/// Hashes the error codes of a response that its error fields cannot hold.
+#[cold]
+fn error_codes(hash: &mut RunningHash, codes: &ErrorCodes) {
+    head(hash, 253, 0, codes.iter().count());
+    for (field, code) in codes.iter() {
+        match field {
+            ErrorField::Partition(partition) => topic_partition(hash, partition),
+            other => hash.put_bytes(format!("{other:?}").as_bytes()),
+        }
+        hash.put_two(i32::from(code.code()), 0);
     }
 }
 

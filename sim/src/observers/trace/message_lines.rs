@@ -7,7 +7,9 @@ use super::quorum_lines;
 use super::transaction_lines;
 use crate::base::nodes::Nodes;
 use kafka::era::Era;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId};
+use kafka::messages::error_codes::ErrorField;
 use kafka::messages::fetch::FetchResponse;
 use kafka::messages::incremental_alter_configs::ConfigResource;
 use kafka::messages::leader_and_isr::LeaderAndIsrPartition;
@@ -66,8 +68,8 @@ pub fn request(request: &Request, era: &Era) -> String {
             let query = match query {
                 OffsetQuery::Earliest => "earliest".to_owned(),
                 OffsetQuery::Latest => "latest".to_owned(),
-                &OffsetQuery::MAX_TIMESTAMP => "offset of the largest timestamp".to_owned(),
-                &OffsetQuery::LATEST_TIERED => "latest offset in tiered storage".to_owned(),
+                OffsetQuery::MaxTimestamp => "offset of the largest timestamp".to_owned(),
+                OffsetQuery::LatestTiered => "latest offset in tiered storage".to_owned(),
                 OffsetQuery::AtOrAfter(timestamp) => {
                     format!("first offset at or after timestamp {}", timestamp.0)
                 }
@@ -226,19 +228,26 @@ fn op(op: &Op, era: &Era) -> String {
 
 /// Describes a response in one line.
 pub fn response(response: &Response, names: &Names, era: &Era) -> String {
+    let (response, codes) = response.parts();
     let body = match response {
         Response::None => return "no response".to_owned(),
-        Response::Produce(produce) => joined(produce.partitions.iter().map(|outcome| match outcome.result {
-            Ok(offset) => format!("{partition} appended at offset {offset}", partition = outcome.partition),
-            Err(error) => format!("{} {}", outcome.partition, error.name(era)),
-        })),
-        Response::Fetch(FetchResponse { error: Some(error), .. }) => error.name(era).to_owned(),
+        Response::Produce(produce) => {
+            joined(produce.partitions.iter().map(|outcome| match produce.result_of(outcome) {
+                Ok(offset) => {
+                    format!("{partition} appended at offset {offset}", partition = outcome.partition)
+                }
+                Err(error) => format!("{} {}", outcome.partition, error.name(era)),
+            }))
+        }
+        Response::Fetch(FetchResponse { error: Some(error), .. }) => {
+            codes.code(ErrorField::TopLevel, *error).name(era).to_owned()
+        }
         Response::Fetch(fetch) if fetch.partitions.is_empty() && fetch.throttle_time.0 > 0 => {
             format!("empty, throttled for {} ms", fetch.throttle_time.millis())
         }
         Response::Fetch(fetch) if fetch.partitions.is_empty() => "no changes".to_owned(),
         Response::Fetch(fetch) => {
-            joined(fetch.partitions.iter().map(|part| match (part.error, part.diverging_epoch) {
+            joined(fetch.partitions.iter().map(|part| match (fetch.error_of(part), part.diverging_epoch) {
                 (Some(error), _) => format!("{} {}", part.partition, error.name(era)),
                 (None, Some(diverging)) => {
                     let (partition, epoch, end_offset) =
@@ -279,7 +288,13 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             let (broker_ids, partition_leaders) = (isr(&brokers), joined(leaders));
             format!("live brokers {broker_ids}; {partition_leaders}")
         }
-        Response::LeaderAndIsr(control) => outcome(control.error, &control.partitions, era),
+        Response::LeaderAndIsr(control) => {
+            let errors = control.partitions.iter();
+            let errors: Vec<_> = errors
+                .map(|(partition, error)| (partition, error.map(|error| codes.code(*partition, error))))
+                .collect();
+            outcome(control.error.map(ErrorCode::from), &errors, era)
+        }
         Response::StopReplica(control) => outcome(control.error, &control.partitions, era),
         Response::UpdateMetadata(control) => control.error.map_or("ok", |error| error.name(era)).to_owned(),
         Response::ControlledShutdown(shutdown) => match shutdown.error {
@@ -388,7 +403,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                     let (isr, partition_epoch) = (isr(&state.isr), state.zk_version);
                     format!("{partition}: ISR is {isr}, state version {partition_epoch}")
                 }
-                Err(error) => format!("{partition} {}", error.name(era)),
+                Err(error) => format!("{partition} {}", codes.code(*partition, *error).name(era)),
             })),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),
@@ -399,17 +414,17 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
     format!("{api_name} response: {body}")
 }
 
-pub(super) fn outcome<T: std::fmt::Display>(
-    error: Option<kafka::error::KafkaError>,
-    partitions: &[(T, Option<kafka::error::KafkaError>)],
+pub(super) fn outcome<T: std::fmt::Display, E: Copy + Into<ErrorCode>>(
+    error: Option<E>,
+    partitions: &[(T, Option<E>)],
     era: &Era,
 ) -> String {
     if let Some(error) = error {
-        return error.name(era).to_owned();
+        return error.into().name(era).to_owned();
     }
-    let refused = partitions
-        .iter()
-        .filter_map(|(partition, error)| error.map(|error| format!("{partition} {}", error.name(era))));
+    let refused = partitions.iter().filter_map(|(partition, error)| {
+        error.map(|error| format!("{partition} {}", error.into().name(era)))
+    });
     let refused = joined(refused);
     if refused.is_empty() { "ok".to_owned() } else { refused }
 }

@@ -324,9 +324,12 @@ impl KRaftControl {
         if self.directory_assignments.on_response(call, &response, env.now).is_some()
             || self.alter_partition.on_response(call, &response, env.now).is_some()
         {
+            let (response, codes) = response.into_parts();
             return match response {
                 Response::AssignReplicasToDirs(answer) => self.on_assigned(&answer, env.now),
-                Response::AlterPartition(answer) => data.replicas.on_alter_partition_answer(Ok(answer), env),
+                Response::AlterPartition(answer) => {
+                    data.replicas.on_alter_partition_response(Ok(answer), &codes, env)
+                }
                 other => {
                     unreachable!("a directory assignment or ISR change got a {:?} response", other.api())
                 }
@@ -485,8 +488,8 @@ impl KRaftControl {
             return;
         }
         let epoch = self.lifecycle.epoch;
-        while let Some(wish) = data.next_control_request() {
-            match (wish, epoch) {
+        while let Some(control_request) = data.next_control_request() {
+            match (control_request, epoch) {
                 (ControlPlaneRequest::ProducerIds, Some(epoch)) => {
                     let request = AllocateProducerIdsRequest { broker: data.config.id, epoch };
                     self.forwarded.enqueue(request.into(), None, env.now + FORWARDING_TIMEOUT);
@@ -595,11 +598,10 @@ impl KRaftControl {
         let (mut bytes, mut has_read) = (0, false);
         while let Some(event) = self.raft.next_event() {
             has_read = true;
-            if let Some(controller) = &mut self.controller {
-                controller.on_event(&event, &mut self.raft, env);
-                if controller.has_unsupported_version {
-                    return env.push(Effect::Exit(ExitReason::QuorumFailed));
-                }
+            if let Some(controller) = &mut self.controller
+                && !controller.on_event_or_exit(&event, &mut self.raft, env)
+            {
+                return;
             }
             match event {
                 RaftEvent::Committed(batch) => {

@@ -11,6 +11,7 @@ use crate::broker::data_plane::DataPlane;
 use crate::common::znode::broker_entity;
 use crate::config::{ConfigDescriber, StoredSettings};
 use crate::ids::{BrokerId, Topic};
+use crate::messages::Form;
 use crate::messages::describe_configs::DescribeConfigsRequest;
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{OpResult, ZkError};
@@ -23,7 +24,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug)]
 pub(super) enum ConfigRequest {
     Describe(ReplyTo, DescribeConfigsRequest),
-    Alter(ReplyTo, ConfigAlteration, Box<AlterTopicConfig>),
+    Alter(ReplyTo, Form, ConfigAlteration, Box<AlterTopicConfig>),
 }
 
 /// Returns the topics that a DescribeConfigs request names, in the order of the request.
@@ -70,12 +71,18 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn alter_configs(
         &mut self,
         reply_to: ReplyTo,
+        form: Form,
         alteration: ConfigAlteration,
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
         let tool = Box::new(AlterTopicConfig::of_request(alteration.clone()));
-        self.continue_config_request(ConfigRequest::Alter(reply_to, alteration, tool), Vec::new(), data, env);
+        self.continue_config_request(
+            ConfigRequest::Alter(reply_to, form, alteration, tool),
+            Vec::new(),
+            data,
+            env,
+        );
     }
 
     /// Handles ZooKeeper's response to the operations that a config request waits for.
@@ -109,7 +116,7 @@ impl ZooKeeperControl {
                 let describer = self.config_describer(data);
                 env.reply(reply_to, data.describe_configs(&request, &describer, of_topic).into());
             }
-            ConfigRequest::Alter(reply_to, alteration, mut tool) => {
+            ConfigRequest::Alter(reply_to, form, alteration, mut tool) => {
                 let step = match outcome.contains(&Err(ZkError::SessionExpired)) {
                     true => Err(unexpected(ZkError::SessionExpired, &tool.path())),
                     false => tool.proceed(outcome, &data.era),
@@ -117,10 +124,11 @@ impl ZooKeeperControl {
                 match step {
                     Ok(Next::Ask(ops)) => {
                         let ticket = self.session.submit(SessionUser::Broker, ops, env);
-                        self.config_requests.insert(ticket, ConfigRequest::Alter(reply_to, alteration, tool));
+                        self.config_requests
+                            .insert(ticket, ConfigRequest::Alter(reply_to, form, alteration, tool));
                     }
-                    Ok(Next::Done) => env.reply(reply_to, alteration.response(Ok(()))),
-                    Err(error) => env.reply(reply_to, alteration.response(Err(error))),
+                    Ok(Next::Done) => env.reply(reply_to, alteration.response(Ok(())).in_form(form)),
+                    Err(error) => env.reply(reply_to, alteration.response(Err(error)).in_form(form)),
                 }
             }
         }

@@ -40,6 +40,7 @@ use crate::controller::KafkaController;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId};
 use crate::messages::Response;
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::zookeeper::WatchEvent;
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::Phase;
@@ -166,8 +167,8 @@ impl ZooKeeperControl {
                 Arc::make_mut(&mut self.controller).on_channel(to, event, &mut self.session, env);
             }
             Channel::ToController => {
-                let heard = self.to_controller.on_channel(to, event, &data.replicas.metadata, env);
-                self.on_controller_result(heard, data, env);
+                let result = self.to_controller.on_channel(to, event, &data.replicas.metadata, env);
+                self.on_controller_result(result, &ErrorCodes::NONE, data, env);
             }
             other => unreachable!("a broker in ZooKeeper mode has no {other:?} channel"),
         }
@@ -190,8 +191,9 @@ impl ZooKeeperControl {
                 Arc::make_mut(&mut self.controller).on_answer(call, answer, &mut self.session, env);
             }
             Component::ZooKeeperControllerChannel => {
-                let heard = self.to_controller.on_answer(call, answer, env);
-                self.on_controller_result(heard, data, env);
+                let codes = answer.as_ref().map_or(ErrorCodes::NONE, |response| response.parts().1.clone());
+                let result = self.to_controller.on_answer(call, answer, env);
+                self.on_controller_result(result, &codes, data, env);
             }
             other => unreachable!("{other:?} is not a part of the ZooKeeper control plane"),
         }
@@ -230,8 +232,8 @@ impl ZooKeeperControl {
             Arc::make_mut(&mut self.controller).on_wake(&mut self.session, env);
         }
         if is_due(self.to_controller.deadline()) {
-            let heard = self.to_controller.on_wake(&data.replicas.metadata, env);
-            self.on_controller_result(heard, data, env);
+            let result = self.to_controller.on_wake(&data.replicas.metadata, env);
+            self.on_controller_result(result, &ErrorCodes::NONE, data, env);
         }
         while data.replicas.directories.unreported.pop().is_some() && !self.is_closing() {
             self.notify_log_dir_event(data, env);
@@ -260,8 +262,8 @@ impl ZooKeeperControl {
     /// Handles the data plane's pending requests to the control plane. Called after the broker has handled any input.
     #[inline]
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        while let Some(wish) = data.next_control_request() {
-            match wish {
+        while let Some(control_request) = data.next_control_request() {
+            match control_request {
                 ControlPlaneRequest::WriteIsr(write) => self.isr_writer.write(write, &mut self.session, env),
                 ControlPlaneRequest::InternalTopic(topic) => self.create_internal_topic(topic, data, env),
                 ControlPlaneRequest::ProducerIds => self.request_producer_ids(data, env),

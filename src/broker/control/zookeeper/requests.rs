@@ -32,12 +32,13 @@ use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::update_metadata::{UpdateMetadataRequest, UpdateMetadataResponse};
-use crate::messages::{ApiKey, Request};
+use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note, ReplicaNote};
 use crate::rules::unread_settings::UnreadSettings;
@@ -168,9 +169,7 @@ impl ZooKeeperControl {
             }
             let Some(ready) = self.requests.waiting.pop_front() else { return };
             let response = match ready.request {
-                Request::LeaderAndIsr(request) => {
-                    self.on_leader_and_isr(request, &ready.unread, data, env).into()
-                }
+                Request::LeaderAndIsr(request) => self.on_leader_and_isr(request, &ready.unread, data, env),
                 Request::StopReplica(request) => self.on_stop_replica(request, data, env).into(),
                 Request::UpdateMetadata(request) => self.on_update_metadata(request, data, env).into(),
                 other => unreachable!("{:?} is not a control request", other.api()),
@@ -227,7 +226,7 @@ impl ZooKeeperControl {
         unread: &BTreeSet<Topic>,
         data: &mut DataPlane,
         env: &mut Env<'_>,
-    ) -> LeaderAndIsrResponse {
+    ) -> Response {
         let sender = Sender {
             api: ApiKey::LeaderAndIsr,
             controller: request.controller,
@@ -236,10 +235,10 @@ impl ZooKeeperControl {
         };
         if let Err(error) = self.validate_sender(sender, data, env) {
             let partitions = request.partitions.iter().map(|state| (state.partition, Some(error))).collect();
-            return LeaderAndIsrResponse { error: Some(error), partitions };
+            return LeaderAndIsrResponse { error: Some(error), partitions }.into();
         }
         let mut answers = Vec::with_capacity(request.partitions.len());
-        let (mut to_lead, mut to_follow) = (Vec::new(), Vec::new());
+        let (mut to_lead, mut to_follow, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
         let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect();
         for state in request.partitions {
             let topic_id = topic_ids.get(&state.partition.topic).copied();
@@ -250,12 +249,13 @@ impl ZooKeeperControl {
             if is_missing && validate_leader_and_isr(&state, data).is_ok() {
                 data.replicas.leave_offline(state.partition, env);
             }
-            let refused = data.replicas.check_online(state.partition);
+            let refused = data.replicas.check_online(state.partition).map_err(ErrorCode::from);
             let refused = refused.and_then(|()| data.replicas.check_log_id(state.partition, topic_id));
-            let refused = refused.and_then(|()| validate_leader_and_isr(&state, data)).err();
-            answers.push((state.partition, refused));
+            let refused = refused.and_then(|()| Ok(validate_leader_and_isr(&state, data)?)).err();
+            answers.push((state.partition, refused.map(|code| codes.store(state.partition, code))));
             match refused {
-                Some(error) => {
+                Some(code) => {
+                    let error = code.closest();
                     let refusal = ReplicaNote::ControlRefused { epoch: state.leader_epoch, error };
                     env.note(|| Note::Replica(state.partition, refusal));
                 }
@@ -274,7 +274,7 @@ impl ZooKeeperControl {
                 data.apply_first_roles(done, &to_lead, &to_follow, &*self.configs, env);
                 let error = Some(KafkaError::UnknownServerError);
                 answers.iter_mut().for_each(|answer| answer.1 = error);
-                return LeaderAndIsrResponse { error, partitions: answers };
+                return LeaderAndIsrResponse { error, partitions: answers }.into();
             }
             to_lead.retain(|state| !fails(state));
             to_follow.retain(|state| !fails(state));
@@ -291,7 +291,7 @@ impl ZooKeeperControl {
                 answer.1 = Some(error);
             }
         }
-        LeaderAndIsrResponse { error: None, partitions: answers }
+        Response::with_codes(LeaderAndIsrResponse { error: None, partitions: answers }, codes)
     }
 
     fn on_stop_replica(

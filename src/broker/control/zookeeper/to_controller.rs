@@ -201,7 +201,7 @@ impl ToController {
             match answer {
                 Ok(response) if !response.has_not_controller() => {
                     self.retried[which] = None;
-                    return match response {
+                    return match response.into_parts().0 {
                         Response::AlterPartition(response) => Some(Heard::Altered(response)),
                         Response::AllocateProducerIds(response) => Some(Heard::ProducerIds(response)),
                         other => unreachable!(
@@ -250,9 +250,9 @@ impl ToController {
         if let Some(index) = self.links.iter().position(late) {
             let to = self.links[index].to;
             self.disconnect(to, env);
-            let heard = self.on_connect_failed(to, env);
-            if heard.is_some() {
-                return heard;
+            let result = self.on_connect_failed(to, env);
+            if result.is_some() {
+                return result;
             }
         }
         self.send_due(metadata, env);

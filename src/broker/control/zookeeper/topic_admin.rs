@@ -8,13 +8,13 @@
 //!    the deleted topics. A topic that is not ready at the timeout gets REQUEST_TIMED_OUT, but the change continues.
 
 use super::ZooKeeperControl;
-use crate::admin::add_partitions::{AddPartitions, reassignment_in_progress};
+use crate::admin::add_partitions::AddPartitions;
 use crate::admin::create_topic::CreateTopic;
-use crate::admin::tool::{Next, Step};
+use crate::admin::tool::Next;
 use crate::admin::{delete_topic, new_topic};
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::data_plane::DataPlane;
-use crate::command::OperatorError;
+
 use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
@@ -124,23 +124,20 @@ impl Change {
         existing: usize,
         era: &Era,
         env: &mut Env<'_>,
-    ) -> Step {
+    ) -> Result<Next, ApiError> {
         if outcome.contains(&Err(ZkError::SessionExpired)) {
-            return Err(OperatorError::new(
-                KafkaError::UnknownServerError,
-                "KeeperErrorCode = Session expired",
-            ));
+            return Err(ApiError::new(KafkaError::UnknownServerError, "KeeperErrorCode = Session expired"));
         }
         match self {
             Change::Create(create, partitions) => {
                 if outcome.is_empty() {
                     new_topic::check_partition_limit(existing, *partitions as usize)?;
                 }
-                create.proceed(outcome, era, env.entropy)
+                Ok(create.proceed(outcome, era, env.entropy)?)
             }
             Change::Enlarge(add, _) => add.proceed_for_request(outcome, existing, era),
             Change::Delete if outcome.is_empty() => Ok(delete_topic::mark(topic)),
-            Change::Delete => delete_topic::on_marked(topic, outcome),
+            Change::Delete => Ok(delete_topic::on_marked(topic, outcome)?),
         }
     }
 
@@ -313,7 +310,7 @@ impl ZooKeeperControl {
             self.check_controller()?;
             let rejects = data.era.release.look_up(REJECTS_DISABLED_DELETION) == Some(&true);
             if rejects && !data.config.delete_topic_enable {
-                return Err(OperatorError::topic_deletion_disabled().into());
+                return Err(ApiError::topic_deletion_disabled());
             }
             match key {
                 TopicKey::Id(id) => Ok((*names.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?, Some(id))),
@@ -361,11 +358,7 @@ impl ZooKeeperControl {
                         return admin.writing.push_front(operation);
                     }
                     Ok(Next::Done) => operation.unpublished.push((topic, change.partitions())),
-                    Err(error) if error == reassignment_in_progress(topic) => {
-                        let error = ApiError::new(ErrorCode::REASSIGNMENT_IN_PROGRESS, error.message);
-                        operation.response.fail(topic, error);
-                    }
-                    Err(error) => operation.response.fail(topic, error.into()),
+                    Err(error) => operation.response.fail(topic, error),
                 }
             }
             match operation.timeout > Micros::ZERO {

@@ -48,8 +48,8 @@ fn up_to_2_6_a_shrink_locks_the_partition_until_zookeeper_responds() {
     assert_eq!(broker.written(), None, "the notification waits for 5 s without ISR changes");
     broker.pass(4_000);
     match broker.written() {
-        Some(Op::Create { path, data: ZnodeData::IsrChange(told), sequential: true, .. }) => {
-            assert_eq!((&*path, &told[..]), ("/isr_change_notification/isr_change_", &[t(0)][..]));
+        Some(Op::Create { path, data: ZnodeData::IsrChange(received), sequential: true, .. }) => {
+            assert_eq!((&*path, &received[..]), ("/isr_change_notification/isr_change_", &[t(0)][..]));
         }
         other => panic!("{other:?}"),
     }

@@ -137,7 +137,7 @@ fn min_bytes_are_waited_for_if_a_gap_leads_to_the_active_segment() {
 
 #[test]
 fn epochs_are_fenced_from_2_1_on() {
-    for (release, asker, told) in [
+    for (release, sender, returned) in [
         ("2.0.1", 0, None),
         ("2.1.1", 0, Some(KafkaError::FencedLeaderEpoch)),
         ("2.1.1", 1, None),
@@ -145,16 +145,16 @@ fn epochs_are_fenced_from_2_1_on() {
     ] {
         let mut broker = half_committed(release);
         let asked =
-            FetchPartition { current_leader_epoch: Some(LeaderEpoch(asker)), ..Bench::asked(t(0), 0) };
+            FetchPartition { current_leader_epoch: Some(LeaderEpoch(sender)), ..Bench::asked(t(0), 0) };
         let number = broker.send(Bench::fetch_request(-1, asked).into());
         let fetched = broker.fetched(number).expect("there is a record, or an error");
-        assert_eq!(fetched.error, told, "{release} {asker}");
+        assert_eq!(fetched.error, returned, "{release} {sender}");
     }
 }
 
 #[test]
 fn a_follower_serves_new_consumers_from_2_4_on() {
-    for (release, version, told) in [
+    for (release, version, returned) in [
         ("2.3.1", 11, Some(KafkaError::NotLeaderOrFollower)),
         ("2.4.1", 10, Some(KafkaError::NotLeaderOrFollower)),
         ("2.4.1", 11, None),
@@ -164,8 +164,8 @@ fn a_follower_serves_new_consumers_from_2_4_on() {
         let request = Bench::fetch_request(-1, Bench::asked(t(0), 0));
         let number = broker.send_version(request.into(), version);
         let fetched = broker.fetched(number).expect("answered at once");
-        assert_eq!(fetched.error, told, "{release} {version}");
-        assert_eq!(fetched.records.len(), usize::from(told.is_none()), "up to the high watermark");
+        assert_eq!(fetched.error, returned, "{release} {version}");
+        assert_eq!(fetched.records.len(), usize::from(returned.is_none()), "up to the high watermark");
     }
 }
 
@@ -223,7 +223,7 @@ fn end_of(broker: &mut Bench, replica: i32, query: OffsetQuery) -> Result<i64, K
 
 #[test]
 fn the_latest_offset_for_a_client_is_the_high_watermark_once_it_reaches_the_epoch_start() {
-    for (release, told) in [("2.1.1", Ok(1)), ("2.2.0", Err(KafkaError::OffsetNotAvailable))] {
+    for (release, returned) in [("2.1.1", Ok(1)), ("2.2.0", Err(KafkaError::OffsetNotAvailable))] {
         let mut broker = half_committed(release);
         assert_eq!(end_of(&mut broker, -1, OffsetQuery::Latest), Ok(1), "{release}");
         assert_eq!(end_of(&mut broker, -1, OffsetQuery::Earliest), Ok(0), "{release}");
@@ -235,7 +235,7 @@ fn the_latest_offset_for_a_client_is_the_high_watermark_once_it_reaches_the_epoc
             "{release}"
         );
         broker.lead(t(0), 3, &[1, 2]);
-        assert_eq!(end_of(&mut broker, -1, OffsetQuery::Latest), told, "{release}: epoch start 2");
+        assert_eq!(end_of(&mut broker, -1, OffsetQuery::Latest), returned, "{release}: epoch start 2");
         assert_eq!(end_of(&mut broker, 2, OffsetQuery::Latest), Ok(2), "{release}");
     }
 }
@@ -266,8 +266,8 @@ fn the_leader_returns_the_end_offset_of_an_epoch() {
             panic!("answered at once")
         };
         let end = response.partitions[0].1.unwrap();
-        let told = (end.leader_epoch.map(|epoch| epoch.0), end.end_offset.0);
-        assert_eq!(told, answer, "{release}: epoch {asked}");
+        let returned = (end.leader_epoch.map(|epoch| epoch.0), end.end_offset.0);
+        assert_eq!(returned, answer, "{release}: epoch {asked}");
     }
 }
 

@@ -134,12 +134,12 @@ fn a_real_client_gets_the_last_stable_offset_with_read_uncommitted() {
 #[test]
 fn list_offsets_finds_the_first_record_with_the_largest_timestamp() {
     let mut broker = leader("3.9", &[1]);
-    assert_eq!(list(&mut broker, OffsetQuery::MAX_TIMESTAMP), (-1, -1));
+    assert_eq!(list(&mut broker, OffsetQuery::MaxTimestamp), (-1, -1));
     for timestamps in [&[5][..], &[6, 9, 9], &[9, 2]] {
         write(&mut broker, timed(timestamps));
     }
-    assert_eq!(list(&mut broker, OffsetQuery::MAX_TIMESTAMP), (2, 9));
-    assert_eq!(list(&mut broker, OffsetQuery::LATEST_TIERED), (-1, -1));
+    assert_eq!(list(&mut broker, OffsetQuery::MaxTimestamp), (2, 9));
+    assert_eq!(list(&mut broker, OffsetQuery::LatestTiered), (-1, -1));
 }
 
 #[test]

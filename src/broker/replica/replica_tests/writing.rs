@@ -102,12 +102,12 @@ fn acks_0_gets_no_response_and_an_error_closes_the_connection() {
 
 #[test]
 fn a_produce_to_a_partition_that_is_not_hosted_is_refused() {
-    for (release, told) in
+    for (release, received) in
         [("1.1.1", KafkaError::UnknownTopicOrPartition), ("2.4.1", KafkaError::UnknownTopicOrPartition)]
     {
         let mut broker = Bench::new(release);
         let produce = broker.produce(t(0), Acks::Leader, "m1");
-        assert_eq!(broker.produced(produce), Some(Err(told)), "{release}: not in the metadata cache");
+        assert_eq!(broker.produced(produce), Some(Err(received)), "{release}: not in the metadata cache");
     }
     // After a restart, the broker has the replica on disk. It rejects Produce requests for the replica, because the
     // controller has not made it a leader or follower yet.
@@ -167,13 +167,13 @@ fn a_new_leader_adds_its_epoch_to_the_cache_immediately_from_2_0_1_on() {
 
 #[test]
 fn a_failed_disk_exits_the_process_and_returns_an_error_from_1_0_on() {
-    for (release, told) in [("0.11.0.3", None), ("1.0.0", Some(Err(KafkaError::KafkaStorageError)))] {
+    for (release, received) in [("0.11.0.3", None), ("1.0.0", Some(Err(KafkaError::KafkaStorageError)))] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 1, &[1]);
         broker.effects();
         broker.test.disk.broken = true;
         let produce = broker.produce(t(0), Acks::Leader, "m1");
-        assert_eq!(broker.produced(produce), told, "{release}");
+        assert_eq!(broker.produced(produce), received, "{release}");
         let effects = broker.effects();
         assert!(
             matches!(effects[..], [Effect::Exit(ExitReason::LogDirectoryFailed)]),

@@ -242,7 +242,7 @@ pub fn outcome(hash: &mut RunningHash, api: ApiKey, outcome: &Result<(), Operato
     let refusal = outcome.as_ref().err();
     api_header(hash, api, u8::from(refusal.is_some()), 0);
     if let Some(refusal) = refusal {
-        hash.put_two(error(Some(refusal.error)), 0);
+        hash.put_two(i32::from(refusal.code().code()), 0);
         hash.put_bytes(refusal.message.as_bytes());
     }
 }

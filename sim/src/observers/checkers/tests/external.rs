@@ -125,10 +125,7 @@ impl Wire {
             log_start_offset: None,
             current_leader: None,
         };
-        self.answer(
-            call,
-            Response::Produce(ProduceResponse { partitions: vec![outcome], throttle_time: Micros(0) }),
-        );
+        self.answer(call, Response::Produce(ProduceResponse::of(vec![outcome])));
     }
 
     /// Appends a batch to every replica, and commits it if `commits` is true. Returns the offset of the batch.
@@ -214,8 +211,7 @@ impl Wire {
             records: records.to_vec(),
         };
         let partitions = vec![fetched];
-        let response =
-            FetchResponse { error: None, session: 0, partitions, cut_off: 0, throttle_time: Micros(0) };
+        let response = FetchResponse::of(partitions);
         self.call(Request::Fetch(request), Response::Fetch(response));
     }
 

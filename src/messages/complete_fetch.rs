@@ -1,0 +1,26 @@
+//! Fetch (API key 1) with the fields that [`FetchRequest`] lacks. Its response is a `FetchResponse`.
+//!
+//! Internal: not covered by the compatibility promise.
+
+use super::fetch::FetchRequest;
+
+/// A Fetch request with all fields.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct CompleteFetchRequest {
+    /// The fields that every Fetch request has.
+    pub fetch: FetchRequest,
+    /// The sender's cluster id, in a fetch of the metadata log. A Raft client omits the id if it is the quorum's.
+    pub cluster_id: Option<&'static str>,
+    /// Whether the sender reads the last stable offset at every isolation level, as real clients do. Simulated
+    /// consumers read it only with `read_committed`, so brokers otherwise do not compute it.
+    pub reads_last_stable_offset: bool,
+}
+
+impl CompleteFetchRequest {
+    /// Creates a request without a cluster id, from a simulated node.
+    #[inline]
+    pub(crate) fn new(fetch: FetchRequest) -> CompleteFetchRequest {
+        CompleteFetchRequest { fetch, cluster_id: None, reads_last_stable_offset: false }
+    }
+}
