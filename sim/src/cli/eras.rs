@@ -10,8 +10,8 @@ use super::run::{outcome, read_all};
 use super::{Outcome, jobs, upgrade};
 use crate::observers::trace::layout::{PAGE, wrapped};
 use crate::scenarios::builtin;
-use crate::scenarios::course::{self, Cell};
 use crate::scenarios::eras::rule_names;
+use crate::scenarios::matrix::{self, Cell};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::report::era_table;
 use crate::scenarios::run::{run as run_trial, seed_of};
@@ -182,7 +182,7 @@ fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outc
     if let Some(problem) = failed {
         return Err(problem);
     }
-    out.text(&course::matrix(&course::rows(all, &directory, came)));
+    out.text(&matrix::matrix(&matrix::rows(all, &directory, came)));
     differing.iter().for_each(|line| out.line(line));
     Ok(if differing.is_empty() { Outcome::AsExpected } else { Outcome::Differs })
 }

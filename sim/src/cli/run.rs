@@ -200,7 +200,7 @@ pub fn why_not<'a>(
     demanded: Option<&Verdict>,
     result: &RunResult,
 ) -> Option<&'a str> {
-    let why = eras::why_not(ready.scenario(), &result.era);
+    let why = eras::why_impossible(&ready.scenario().not_since, &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
 }
 

@@ -162,7 +162,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         );
     }
     match (found.first(), effect) {
-        (Some((.., deciding)), _) => say(2, &deciding.between_eras(&ready, &both[0].era, &both[1].era)),
+        (Some((.., deciding)), _) => say(2, &deciding.explain_between(&ready, &both[0].era, &both[1].era)),
         (None, Some(effect)) => {
             let better_or_worse = if effect.is_worse { "WORSE" } else { "better" };
             let explanation = match &effect.rules[..] {

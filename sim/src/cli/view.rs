@@ -153,7 +153,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         }
         let (ready, _) = from_line(&line::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;
-        format.write(&ViewModel::of_run(&ready, &result), None)
+        format.write(&ViewModel::from_run(&ready, &result), None)
     } else {
         // Read the input file only once: it may be a pipe, which cannot be read a second time.
         let source = Source::read(Path::new(&what[0]))?;
@@ -205,8 +205,9 @@ fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<Strin
     let result = run(&ready)?;
     out.warnings(&result.warnings());
     let beside = other.as_ref().map(run).transpose()?;
-    let beside = other.as_ref().zip(beside.as_ref()).map(|(ready, result)| ViewModel::of_run(ready, result));
-    Ok(format.write(&ViewModel::of_run(&ready, &result), beside.as_ref()))
+    let beside =
+        other.as_ref().zip(beside.as_ref()).map(|(ready, result)| ViewModel::from_run(ready, result));
+    Ok(format.write(&ViewModel::from_run(&ready, &result), beside.as_ref()))
 }
 
 /// Returns the default file name for the HTML page that `trial view` writes. It is derived from the scenario's name.

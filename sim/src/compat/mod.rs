@@ -6,6 +6,11 @@
 #![allow(deprecated, reason = "deprecated items are part of the released API")]
 #![allow(missing_docs, reason = "these modules are hidden, and the working code has the documentation")]
 
+mod bench;
+pub(crate) mod case;
+pub(crate) mod convert;
+pub(crate) mod grammar;
+
 pub mod checkers;
 pub mod disk;
 pub mod explore;

@@ -1,3 +1,21 @@
 //! The released module `trial::playground`.
 
+use super::convert::Convert;
+use super::grammar::ValidScenario;
+use crate::scenarios::problem::Problem;
+
 pub use crate::tools::playground::{Subject, Tell, answer};
+
+impl Subject {
+    pub fn read(&self) -> Result<ValidScenario, Problem> {
+        Convert::from_working(self.validated())
+    }
+
+    pub fn side_by_side(&self) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
+        Convert::from_working(self.both_sides())
+    }
+
+    pub fn seed_of(&self, ready: &ValidScenario) -> Result<u64, Problem> {
+        self.seed_for(&ready.to_working())
+    }
+}

@@ -1,51 +1,213 @@
 //! The released module `trial::shrink`.
 
-pub use crate::search::shrink::{FEW_SEEDS, Order, Progress, SEEDS, Shrunk, diagnose, shrink};
+use crate::compat::case::Case;
+use crate::compat::convert::Convert;
+use crate::scenarios::problem::Problem;
+use crate::search::shrink as working;
+use crate::search::why::failure::Failure;
+use crate::search::why::fixing_changes::Reason;
+
+pub use crate::compat::case::{Order, Shrunk};
+pub use crate::search::shrink::{FEW_SEEDS, Progress, SEEDS};
 pub use crate::search::why::executor::{Alone, Executor, Executor as Crew};
 
+pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason, u64), Problem> {
+    working::diagnose(&case.to_working(), asked)
+}
+
+pub fn shrink<C: Executor>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
+    Convert::from_working(working::shrink(order.into_working(), crew))
+}
+
 pub mod bench {
-    pub use crate::search::shrink::bench::{Bench, Tried};
+    pub use crate::compat::bench::Bench;
+    pub use crate::compat::case::Tried;
 }
 
 pub mod cluster {
-    pub use crate::search::shrink::cluster::{
-        calmer, fewer_brokers, fewer_clients, fewer_partitions, fewer_replicas, fewer_settings, fewer_topics,
-        less_in_force, plainer,
-    };
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::cluster as working;
+
+    pub fn fewer_clients(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_clients(&plan.to_working()))
+    }
+
+    pub fn fewer_topics(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_topics(&plan.to_working()))
+    }
+
+    pub fn fewer_partitions(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_partitions(&plan.to_working()))
+    }
+
+    pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_brokers(&plan.to_working()))
+    }
+
+    pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_replicas(&plan.to_working()))
+    }
+
+    pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer_settings(&plan.to_working()))
+    }
+
+    pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::less_in_force(&plan.to_working()))
+    }
+
+    pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::plainer(&plan.to_working()))
+    }
+
+    pub fn calmer(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::calmer(&plan.to_working()))
+    }
 }
 
 pub mod conditions {
-    pub use crate::search::shrink::conditions::{all, plainer};
+    use crate::compat::bench::Bench;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::conditions as working;
+    use crate::search::why::executor::Executor;
+
+    pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::all(bench));
+    }
+
+    pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::plainer(&plan.to_working()))
+    }
 }
 
 pub mod defaults {
-    pub use crate::search::shrink::defaults::written_down;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::defaults as working;
+    use crate::search::why::executor::Executor;
+    use kafka::era::Release;
+
+    pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
+        Convert::from_working(working::written_down(&scenario.to_working(), failing, crew))
+    }
 }
 
-pub mod edit {
-    pub use crate::scenarios::edit::{mentions, renamed, without};
-}
+pub use super::scenario::edit;
 
 pub mod records {
-    pub use crate::search::shrink::records::fewer;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::records as working;
+
+    pub fn fewer(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::fewer(&plan.to_working()))
+    }
 }
 
 pub mod reduce {
-    pub use crate::search::shrink::reduce::{ROBUST, all, each, failing};
+    use crate::compat::bench::Bench;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::reduce as working;
+    use crate::search::why::executor::Executor;
+
+    pub use crate::search::shrink::reduce::ROBUST;
+
+    pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::all(bench));
+    }
+
+    pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
+        bench.change(|bench| working::failing(bench))
+    }
+
+    pub fn each<C: Executor>(
+        bench: &mut Bench<'_, C>,
+        pass: &'static str,
+        candidates: impl Fn(&Scenario) -> Vec<Scenario>,
+    ) {
+        bench.change(|bench| {
+            working::each(bench, pass, |plan| {
+                candidates(&Scenario::from_working(plan.clone())).into_working()
+            });
+        });
+    }
 }
 
 pub mod roles {
-    pub use crate::search::shrink::roles::all;
+    use crate::compat::bench::Bench;
+    use crate::search::shrink::roles as working;
+    use crate::search::why::executor::Executor;
+
+    pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::all(bench));
+    }
 }
 
 pub mod steps {
-    pub use crate::search::shrink::steps::{cut_the_end, drop_chunks, plainer};
+    use crate::compat::bench::Bench;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::steps as working;
+    use crate::search::why::executor::Executor;
+
+    pub fn cut_the_end<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::cut_the_end(bench));
+    }
+
+    pub fn drop_chunks<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::drop_chunks(bench));
+    }
+
+    pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::plainer(&plan.to_working()))
+    }
 }
 
 pub mod tell {
-    pub use crate::search::shrink::report::tell;
+    use crate::compat::bench::Bench;
+    use crate::compat::case::Shrunk;
+    use crate::compat::convert::Convert;
+    use crate::search::shrink::report as working;
+    use crate::search::why::executor::Executor;
+
+    pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
+        Convert::from_working(working::tell(bench.into_working()))
+    }
 }
 
 pub mod waits {
-    pub use crate::search::shrink::waits::{best, give_up_on, longer, not_met, shorter};
+    use crate::compat::bench::Bench;
+    use crate::compat::convert::{Convert, all_to_working, edit};
+    use crate::compat::grammar::Scenario;
+    use crate::search::shrink::waits as working;
+    use crate::search::why::executor::Executor;
+    use std::collections::BTreeSet;
+
+    pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<String>) {
+        edit(plan, |plan| working::give_up_on(plan, &original.to_working(), unmet));
+    }
+
+    pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::not_met(bench));
+    }
+
+    pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
+        Convert::from_working(working::shorter(&plan.to_working()))
+    }
+
+    pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
+        bench.change(|bench| working::longer(bench));
+    }
+
+    pub fn best<C: Executor>(
+        bench: &mut Bench<'_, C>,
+        pass: &'static str,
+        candidates: &[Scenario],
+        only_more: bool,
+    ) -> bool {
+        bench.change(|bench| working::best(bench, pass, &all_to_working(candidates), only_more))
+    }
 }

@@ -1,13 +1,39 @@
 //! The released module `trial::view`.
 
+use super::convert::Convert;
+use super::grammar::ValidScenario;
+use crate::scenarios::run::RunResult;
+
 pub use crate::tools::view::{Causes, End, Head, Kind, Told, ViewModel, ViewModel as Picture};
+
+impl<'a> ViewModel<'a> {
+    pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
+        ViewModel::from_run(&ready.to_working(), result)
+    }
+}
 
 pub mod bars {
     pub use crate::tools::view::bars::{MARK, page};
 }
 
 pub mod beside {
-    pub use crate::tools::view::beside::side_by_side;
+    use crate::compat::convert::Convert;
+    use crate::compat::grammar::{Parsed, ValidScenario};
+    use crate::scenarios::eras::Override;
+    use crate::scenarios::given::Given;
+    use crate::scenarios::problem::Problem;
+    use crate::tools::view::beside as working;
+    use kafka::era::Era;
+
+    pub fn side_by_side(
+        parsed: Parsed,
+        asked: Option<&Era>,
+        overrides: &[Override],
+        set: &[Given],
+        beside: Option<&str>,
+    ) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
+        Convert::from_working(working::side_by_side(parsed.into_working(), asked, overrides, set, beside))
+    }
 }
 
 pub mod mermaid {

@@ -26,7 +26,9 @@ mod verbs;
 pub(crate) use check::deployments::client_settings;
 pub use check::{eras, given, names, order, settings, validate};
 pub use grammar::{cluster, file, groups, own_assignor, step, words};
-pub use output::{compare, course, deciding_rule, find, matrix, range, reference, report, sweep, what_if};
+pub use output::{
+    compare, course, deciding_rule, find, matrix, matrix_data, range, reference, report, sweep, what_if,
+};
 pub(crate) use run::observe;
 pub use run::plan;
 pub(crate) use text::strict;

@@ -10,7 +10,7 @@ use crate::scenarios::given::Given;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::own_applications::{OwnApplications, is_traffic};
 use crate::scenarios::run::{first_era, started_cluster};
-use crate::scenarios::step::{AddedStep, Step};
+use crate::scenarios::step::Step;
 use crate::scenarios::validate::{ValidScenario, validate_with};
 use crate::scenarios::words::Span;
 use crate::scenarios::words::Table;
@@ -111,8 +111,7 @@ impl Subject {
     /// Adds steady traffic if the file has none.
     fn add_traffic(&mut self, file: &str) -> Result<(), Problem> {
         if self.own.steps.iter().any(|step| matches!(step, Step::Workload(_))) {
-            let has_keys =
-                |step: &Step| matches!(step.added(), Some(AddedStep::Records(it)) if it.keys.is_some());
+            let has_keys = |step: &Step| matches!(step.bare(), Step::Records(it) if it.keys.is_some());
             if !self.own.steps.iter().any(has_keys) {
                 self.notes.push(NO_KEYS.to_owned());
             }

@@ -2,16 +2,14 @@
 
 use super::validate::ValidScenario;
 use crate::scenarios::names::ClientKind;
+use crate::scenarios::step::Step;
 use crate::scenarios::text::format::each_step;
-use crate::scenarios::verbs::AddedStep;
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {
     /// Returns a warning if the scenario sets `request_percentage`, but does not simulate the thread time of requests.
     pub(super) fn unmeasured_request_quota(&self) -> Option<String> {
-        let mut has_machines = false;
-        each_step(&mut self.scenario().steps.clone(), &mut |step| has_machines |= step.verb() == "machines");
-        (!has_machines && self.sets_quota(&[ClientQuota::Request])).then(|| {
+        (!self.names.has_machines() && self.sets_quota(&[ClientQuota::Request])).then(|| {
             format!(
                 "warning: {file}: the quota request_percentage has no effect: requests take no thread time unless \
                  the scenario has a `machines` step",
@@ -46,7 +44,7 @@ impl ValidScenario {
     fn sets_quota(&self, quotas: &[ClientQuota]) -> bool {
         let mut is_set = false;
         each_step(&mut self.scenario().steps.clone(), &mut |step| {
-            if let Some(AddedStep::SetQuota(set)) = step.added() {
+            if let Step::SetQuota(set) = step {
                 is_set |= quotas.iter().any(|quota| set.sets(*quota));
             }
         });

@@ -2,20 +2,21 @@
 //! `--set broker-1.log.flush.interval.messages=1`.
 //!
 //! 1. A prefix before the setting names a broker, a client or a topic of the scenario. Without a prefix, the setting
-//!    applies to all brokers, topics, producers and consumers that have it. `--set` can also configure the simulated
-//!    application that runs a consumer in a group: `--set consumer-1.threads=1`.
+//!    applies to all brokers, topics, producers and consumers that have it. `--set` can also describe a broker's
+//!    machine or a group member's application: `--set cores=2`, `--set consumer-1.threads=1`.
 //! 2. The value overrides the one in the file. The changed scenario is then validated like any other.
 //! 3. The file's expected results (`verdicts`) and `expect` steps are not enforced for such a run.
 //!
 //! Limitation: `--set` does not override a `set` step that changes the setting later.
 
+use super::given_fields::{self, Entry};
 use super::members::check_client;
 use crate::scenarios::cluster::OF_APPLICATIONS;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::{Client, ClientKind, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
-use crate::scenarios::step::{Produce, Step};
+use crate::scenarios::step::{Application, Machines, Produce, Step};
 use crate::scenarios::text::slips;
 use crate::scenarios::words::Setting;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
@@ -48,6 +49,15 @@ enum Target {
     Topic(String),
 }
 
+impl Target {
+    fn name(&self) -> Option<&str> {
+        match self {
+            Target::All => None,
+            Target::Broker(name) | Target::Client(name, _) | Target::Topic(name) => Some(name),
+        }
+    }
+}
+
 /// Applies the command line's `--set` arguments (`given`) to the scenario. Each setting must exist in every Kafka
 /// release in `eras`.
 ///
@@ -63,6 +73,15 @@ pub fn apply(
         let (target, setting) = target(names, name);
         if OF_APPLICATIONS.contains(&setting) {
             of_applications(names, &target, name, value)?;
+            continue;
+        }
+        let key = (name.as_str(), target.name(), setting);
+        if Machines::has(setting) {
+            given_fields::set::<Machines>(scenario, names, key, value)?;
+            continue;
+        }
+        if Application::has(setting) {
+            given_fields::set::<Application>(scenario, names, key, value)?;
             continue;
         }
         let kinds = affected_kinds(kinds(&target), setting);
@@ -122,7 +141,7 @@ pub fn apply(
 /// If the setting applies to nothing in the scenario.
 pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), Problem> {
     let (target, setting) = target(names, name);
-    if OF_APPLICATIONS.contains(&setting) {
+    if is_own(setting) {
         return Ok(());
     }
     let known = |kind: &&ConfigKind| {
@@ -249,6 +268,9 @@ fn problem(
                 (Some(near), None) => problem.help(format!("did you mean `{near}`?")),
                 (None, None) => {
                     let all = ConfigKind::ALL.iter().flat_map(|kind| config::names(*kind, era));
+                    let all = all.chain(
+                        Machines::KEYS.iter().chain(Application::KEYS).chain(&OF_APPLICATIONS).copied(),
+                    );
                     let other = || ConfigKind::ALL.iter().find_map(|kind| slips::setting(*kind, &error.name));
                     match crate::scenarios::problem::near(&error.name, all).or_else(other) {
                         Some(near) => problem.help(format!("did you mean `{near}`?")),
@@ -270,8 +292,13 @@ fn problem(
     }
 }
 
+/// Returns whether a setting is one of Trial's own, which describe a machine or an application.
+fn is_own(setting: &str) -> bool {
+    OF_APPLICATIONS.contains(&setting) || Machines::has(setting) || Application::has(setting)
+}
+
 fn is_known(setting: &str) -> bool {
-    ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, setting).is_some())
+    is_own(setting) || ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, setting).is_some())
 }
 
 fn own_settings(scenario: &mut Scenario, broker: &str, setting: &str, value: &str) {

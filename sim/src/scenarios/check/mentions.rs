@@ -103,12 +103,12 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
     let name = match role {
         Role::Controller => return Ok(()),
         Role::Leader(of) | Role::Follower(of, _) => return partition_at(names, *of, path),
+        Role::Rack(_) | Role::List(_) => {
+            let problem = Problem::new(format!("expected one node here, but `{role}` can mean several"));
+            return Err((path.clone(), problem.help("only faults take a rack or a list of nodes")));
+        }
         Role::Node(name) => name.as_str(),
     };
-    if role.is_several() {
-        let problem = Problem::new(format!("expected one node here, but `{role}` can mean several"));
-        return Err((path.clone(), problem.help("only faults take a rack or a list of nodes")));
-    }
     if is_external_name(name) {
         let problem =
             Problem::new(format!("`{name}` means real clients, which only network faults can name"));

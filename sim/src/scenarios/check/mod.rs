@@ -8,6 +8,7 @@ pub(in crate::scenarios) mod deployments;
 pub(in crate::scenarios) mod effects;
 pub mod eras;
 pub mod given;
+mod given_fields;
 pub(in crate::scenarios) mod log_dirs;
 pub(in crate::scenarios) mod members;
 pub(in crate::scenarios) mod mentions;

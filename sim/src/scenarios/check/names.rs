@@ -140,7 +140,7 @@ impl Names {
     ///
     /// # Errors
     /// The first name that is defined twice, or the first invalid client.
-    pub fn of(scenario: &Scenario) -> Result<Names, Found> {
+    pub(crate) fn declared_in(scenario: &Scenario) -> Result<Names, Found> {
         let mut names = Names::of_cluster(scenario)?;
         names.steps(&scenario.steps, &Path::default().key("steps"))?;
         Ok(names)
@@ -189,6 +189,7 @@ impl Names {
             let partitions = names.with_defaults(spec).partition_count();
             names.topics.insert(topic.clone(), partitions);
         }
+        scenario.cluster.name_machines(&mut names)?;
         Ok(names)
     }
 

@@ -8,10 +8,10 @@ use super::settings::all_of_broker;
 use super::threads::UNLIMITED;
 use super::validate::ValidScenario;
 use crate::scenarios::cluster::Controllers;
-use crate::scenarios::eras::{has_quorum, of_node, why_not};
+use crate::scenarios::eras::{has_quorum, of_node, why_impossible};
 use crate::scenarios::run::internal_topics;
 use crate::scenarios::run::plan::formatted_features;
-use crate::scenarios::text::slips::MACHINES_STEP;
+use crate::scenarios::text::slips::MACHINES;
 use crate::scenarios::words::Setting;
 use kafka::config::{ConfigKind, ThreadConfig, ThrottleSide, is_passed_on};
 use kafka::era::Era;
@@ -78,7 +78,7 @@ impl ValidScenario {
                 ));
             }
         }
-        for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
+        for era in self.eras.iter().filter(|era| why_impossible(&self.scenario().not_since, era).is_some()) {
             notes.push(format!(
                 "the file has an expected result for {era}, but `impossible_since` (or `not_since`) \
                  says that the scenario cannot happen in that release"
@@ -96,7 +96,7 @@ impl ValidScenario {
         let (of_threads, others): (Vec<&str>, Vec<&str>) =
             others.into_iter().partition(|name| ThreadConfig::SETTINGS.contains(name));
         let of_threads = (!of_threads.is_empty())
-            .then(|| format!("no effect from {}: {UNLIMITED}; {MACHINES_STEP}", of_threads.join(", ")));
+            .then(|| format!("no effect from {}: {UNLIMITED}; {MACHINES}", of_threads.join(", ")));
         let others = (!others.is_empty()).then(|| {
             format!(
                 "no effect from {settings}: these Kafka settings are valid, but this simulation ignores them",

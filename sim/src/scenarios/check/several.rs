@@ -3,7 +3,7 @@
 
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::step::{AddedStep, Kind, Step};
+use crate::scenarios::step::{Kind, Step};
 use crate::scenarios::words::Role;
 use std::collections::BTreeSet;
 
@@ -13,15 +13,15 @@ impl Names {
     /// # Errors
     /// If no broker is in the rack.
     pub(in crate::scenarios) fn each_node(&self, role: &Role) -> Result<Vec<Role>, Problem> {
-        if let Some(entries) = role.list() {
+        if let Role::List(entries) = role {
             let mut all = Vec::new();
-            for entry in &entries {
+            for entry in entries {
                 let new = self.each_node(entry)?.into_iter().filter(|node| !all.contains(node));
                 all.extend(new.collect::<Vec<_>>());
             }
             return Ok(all);
         }
-        let Some(rack) = role.rack() else { return Ok(vec![role.clone()]) };
+        let Role::Rack(rack) = role else { return Ok(vec![role.clone()]) };
         let brokers = self.racks.iter().filter(|(_, own)| own == rack);
         let brokers: Vec<Role> = brokers.map(|(broker, _)| Role::Node(broker.clone())).collect();
         if !brokers.is_empty() {
@@ -36,17 +36,9 @@ impl Names {
     }
 }
 
-/// Returns a copy of a fault in which `change` was applied to each reference that normally means one node.
+/// Returns a copy of a fault, with `change` applied to each of its keys that takes one node, a rack or a list.
 fn with_targets(step: &Step, change: &mut dyn FnMut(&mut Role)) -> Step {
     let mut step = step.clone();
-    if let Some(mut added) = step.added() {
-        match &mut added {
-            AddedStep::LogDir(fault) => change(&mut fault.at),
-            AddedStep::RestartWith(restart) => change(&mut restart.node),
-            _ => {}
-        }
-        *step.bare_mut() = added.into();
-    }
     match step.bare_mut() {
         Step::Kill(node)
         | Step::Restart(node)
@@ -61,6 +53,8 @@ fn with_targets(step: &Step, change: &mut dyn FnMut(&mut Role)) -> Step {
         Step::StepClock(fault) => change(&mut fault.node),
         Step::SkewClock(fault) => change(&mut fault.node),
         Step::Disk(fault) => change(&mut fault.at),
+        Step::LogDir(fault) => change(&mut fault.at),
+        Step::RestartWith(restart) => change(&mut restart.node),
         Step::Reset(fault) => fault.between.iter_mut().for_each(change),
         Step::Hold(fault) | Step::Drop(fault) => fault.from.iter_mut().chain(&mut fault.to).for_each(change),
         Step::Delay(fault) => fault.from.iter_mut().chain(&mut fault.to).for_each(change),

@@ -30,7 +30,7 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
             );
             return Err((path, problem.help("put the steps that advance time after the `when` step")));
         }
-        if in_trigger && step.added().is_some_and(|added| added.waits()) {
+        if in_trigger && step.waits() {
             let problem =
                 Problem::new(format!("`{}` is not allowed in `when`, because it takes time", step.verb()));
             return Err((path, problem.help("wait for the condition with `run_until` instead")));

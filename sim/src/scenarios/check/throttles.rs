@@ -7,7 +7,7 @@ use super::effects::collect;
 use super::settings::all_of_broker;
 use crate::scenarios::eras::of_node;
 use crate::scenarios::source::Path;
-use crate::scenarios::step::{AddedStep, Step};
+use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Role, Setting};
 use kafka::config::{ThrottleSide, ThrottledReplicas};
@@ -22,7 +22,7 @@ impl ValidScenario {
         let mut steps = Vec::new();
         collect(&self.scenario().steps, &Path::default(), &mut steps);
         let steps: Vec<&Step> = steps.into_iter().map(|(step, _)| step.bare()).collect();
-        let uses_tool = steps.iter().any(|step| matches!(step.added(), Some(AddedStep::Throttle(_))));
+        let uses_tool = steps.iter().any(|step| matches!(step, Step::Throttle(_)));
         let (mut notes, mut has_rate) = (Vec::new(), uses_tool);
         for side in ThrottleSide::ALL {
             let (rate, replicas) = (side.rate_setting(), side.replicas_setting());

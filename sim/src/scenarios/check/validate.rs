@@ -27,6 +27,7 @@ use crate::scenarios::order;
 use crate::scenarios::parse::Parsed;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Positions, Source};
+use crate::scenarios::step::Step;
 use crate::scenarios::text::mistakes;
 use crate::scenarios::what_if;
 use kafka::era::Era;
@@ -40,7 +41,7 @@ use std::sync::Arc;
 
 /// A validated scenario that is ready to run.
 #[derive(Clone, Debug)]
-pub struct ValidScenario {
+pub(crate) struct ValidScenario {
     /// The parsed scenario with its source text and positions.
     pub parsed: Parsed,
     /// The names of the nodes, topics and records that the scenario defines.
@@ -154,12 +155,13 @@ fn validate_for(
         eras::override_rules(era, overrides).map_err(|(_, problem)| problem)?;
     }
     client_names(&scenario).map_err(fail)?;
-    let mut names = Names::of(&scenario).map_err(fail)?;
+    let mut names = Names::declared_in(&scenario).map_err(fail)?;
     names.has_quorum = known.iter().chain(&asked).any(|era| eras::has_quorum(&scenario, era));
     names.has_real_clients = has_real_clients;
     node_ids(&parsed, &names).map_err(fail)?;
     words(&scenario, &names, &known).map_err(fail)?;
     cluster(&scenario, &names).map_err(fail)?;
+    scenario.cluster.check_initial(&names).map_err(fail)?;
     steps::check(&scenario, &names).map_err(|first| {
         let all = mistakes::all((*scenario).clone(), first, |others| steps::check(others, &names));
         Problem::first_of(all.into_iter().map(fail))
@@ -184,7 +186,7 @@ fn validate_for(
         let mut changed = (*scenario).clone();
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);
         given::apply(&mut changed, &mut names, given, &run)?;
-        topics_with(&changed, &mut names)
+        check_changed(&changed, &mut names)
             .map_err(|(_, problem)| problem.help("this error occurs with the settings given by `--set`"))?;
         size::check(&changed, &names)
             .map_err(|(_, problem)| problem.help("this error occurs with the settings given by `--set`"))?;
@@ -211,18 +213,20 @@ fn validate_for(
     Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
-/// Handles a change of `num.partitions` or `default.replication.factor` by the command-line option `--set`. Recomputes
-/// each topic's partition count, then validates the cluster and the scenario steps again. Does nothing if both settings
-/// are unchanged.
-fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
-    let counted = Names::of(changed)?;
-    names.racks = counted.racks;
-    if counted.topic_defaults == names.topic_defaults {
-        return Ok(());
+/// Updates `names` for a scenario that `--set` has changed, and validates its cluster and its steps again.
+fn check_changed(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
+    let Names { racks, with_machine, topic_defaults, topics, .. } = Names::declared_in(changed)?;
+    (names.racks, names.with_machine) = (racks, with_machine);
+    let has_other_topics = topic_defaults != names.topic_defaults;
+    (names.topic_defaults, names.topics) = (topic_defaults, topics);
+    changed.cluster.check_initial(names)?;
+    if has_other_topics {
+        cluster(changed, names)?;
+        return steps::check(changed, names);
     }
-    (names.topic_defaults, names.topics) = (counted.topic_defaults, counted.topics);
-    cluster(changed, names)?;
-    steps::check(changed, names)
+    let mut steps =
+        changed.steps.iter().filter(|step| matches!(step.bare(), Step::Machines(_) | Step::Application(_)));
+    steps.try_for_each(|step| step.check(names, &Path::default()))
 }
 
 /// Checks that no controller has the id of a broker. In KRaft both use `node.id`.
@@ -251,7 +255,7 @@ fn node_ids(parsed: &Parsed, names: &Names) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that the number in each client name, such as the 2 in `producer-2`, is not too large. `Names::of` validates
+/// Checks that the number in each client name, such as the 2 in `producer-2`, is not too large. `Names::declared_in` validates
 /// the rest of the name.
 fn client_names(scenario: &Scenario) -> Result<(), Found> {
     for name in scenario.cluster.clients.names() {

@@ -104,7 +104,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
     }
     check_features(scenario, names, era)?;
     initial_controllers(scenario, names)?;
-    let why_not = |(path, problem): Found| match eras::why_not(scenario, era) {
+    let why_not = |(path, problem): Found| match eras::why_impossible(&scenario.not_since, era) {
         Some(why) => (path, problem.help(why)),
         None => (path, problem),
     };

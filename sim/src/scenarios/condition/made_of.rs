@@ -77,7 +77,7 @@ impl Claim<Box<Condition>> for claim::Not {
     fn say(one: &Box<Condition>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &**one {
             Condition::Alive(node) => write!(f, "{node} is down"),
-            Condition::Fenced(broker) if one.added().is_none() => write!(f, "{broker} is not fenced"),
+            Condition::Fenced(broker) => write!(f, "{broker} is not fenced"),
             one => write!(f, "not ({one})"),
         }
     }

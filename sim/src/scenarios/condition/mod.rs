@@ -6,8 +6,8 @@
 //!
 //! To add a kind of condition:
 //!
-//! 1. Add a row to the `@added` block of the `conditions!` call in this file. The row's doc comment is printed in the
-//!    JSON Schema, in `trial help verbs` and in the scenario reference.
+//! 1. Add a row to the `conditions!` call in this file. The row's doc comment is printed in the JSON Schema,
+//!    in `trial help verbs` and in the scenario reference.
 //! 2. Define the condition's argument type and its `impl Claim` in the submodule for its subject, such as `log_dirs`.
 
 mod cluster;
@@ -44,8 +44,7 @@ use crate::engine::kernel::changes::LooksAt;
 use kafka::era::Era;
 use schemars::JsonSchema;
 use serde::de::{self, Deserializer};
-use serde::{Deserialize, Serialize, Serializer};
-use std::borrow::Cow;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// Validates, evaluates and describes one kind of scenario condition, such as `leader` or `isr`. A condition is a
@@ -79,15 +78,11 @@ pub(in crate::scenarios) trait Claim<Argument> {
 /// - `$marker`: the type that validates, evaluates and describes this kind of condition (it implements [`Claim`]).
 /// - `$is`: the condition's argument.
 ///
-/// The two lists in brackets name the enum variants to match: those of [`Condition`] and those of [`AddedCondition`].
+/// The list in brackets has the variant names of [`Condition`].
 macro_rules! with_claim {
-    ($condition:expr, [$($claim:ident)*], [$($added:ident)*], |$marker:ident, $is:ident| $call:expr) => {
-        match ($condition.added().as_deref(), $condition) {
-            $((Some(AddedCondition::$added($is)), _) => {
-                type $marker = claim::$added;
-                $call
-            })*
-            $((None, Condition::$claim($is)) => {
+    ($condition:expr, [$($claim:ident)*], |$marker:ident, $is:ident| $call:expr) => {
+        match $condition {
+            $(Condition::$claim($is) => {
                 type $marker = claim::$claim;
                 $call
             })*
@@ -97,124 +92,57 @@ macro_rules! with_claim {
 
 /// Declares the kinds of conditions that a scenario can wait for or assert. Each row gives the enum variant, its
 /// argument type, and its name in scenario files.
-///
-/// The first rows define the public enum [`Condition`], and the rows in the `@added` block define [`AddedCondition`].
-/// Put new conditions in `@added`, because a new `Condition` variant would break exhaustive matches in users' code.
 macro_rules! conditions {
-    (
-        $($(#[$about:meta])* $claim:ident($argument:ty) = $word:literal;)*
-        @added {
-            $($(#[$added_about:meta])* $added:ident($added_argument:ty) = $added_word:literal;)*
-        }
-    ) => {
+    ($($(#[$about:meta])* $claim:ident($argument:ty) = $word:literal;)*) => {
         /// A statement about the cluster that is true or false at any point of a run.
-        ///
-        /// Some kinds of conditions have no variant in this enum. They are defined in [`AddedCondition`], and stored in
-        /// encoded form inside the `Fenced` variant. A `Fenced` value is therefore not always the `fenced` condition.
-        /// Call [`Condition::added`] before you match on `Fenced`: it returns `None` for a real `fenced` condition.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum Condition {
-            $($(#[$about])* $claim($argument),)*
-        }
-
-        /// The kinds of scenario conditions that have no variant in the public enum [`Condition`]. They are separate
-        /// because a new `Condition` variant would break exhaustive matches in users' code. `Condition::from` wraps an
-        /// `AddedCondition` in a `Condition`, and [`Condition::added`] unwraps it.
-        #[derive(Clone, PartialEq, Debug, Deserialize, Serialize)]
-        #[non_exhaustive]
-        pub enum AddedCondition {
-            $($(#[$added_about])* #[serde(rename = $added_word)] $added($added_argument),)*
-        }
-
-        /// A statement about the cluster that is true or false at any point of a run.
-        #[derive(Deserialize, JsonSchema)]
-        #[serde(rename = "Condition")]
-        enum ConditionInFile {
+        #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+        #[serde(remote = "Self")]
+        #[schemars(rename = "Condition")]
+        pub(crate) enum Condition {
             $($(#[$about])* #[serde(rename = $word)] $claim($argument),)*
-            $($(#[$added_about])* #[serde(rename = $added_word)] $added($added_argument),)*
         }
 
         /// Marker types, one for each kind of scenario condition. A marker type implements the `Claim` trait, which
         /// validates, evaluates and describes that kind of condition.
         mod claim {
             $($(#[$about])* pub struct $claim;)*
-            $($(#[$added_about])* pub struct $added;)*
         }
 
         impl Condition {
-            /// Reads a condition's name and its argument.
-            ///
-            /// # Errors
-            /// If the name is unknown, or the argument is invalid.
-            pub fn deserialize<'de, __D>(deserializer: __D) -> Result<Condition, __D::Error>
-            where
-                __D: Deserializer<'de>,
-            {
-                Ok(match ConditionInFile::deserialize(deserializer)? {
-                    $(ConditionInFile::$claim(is) => Condition::$claim(is),)*
-                    $(ConditionInFile::$added(is) => AddedCondition::$added(is).into(),)*
-                })
-            }
-
-            /// Writes a condition's name and its argument.
-            ///
-            /// # Errors
-            /// If the serializer fails.
-            pub fn serialize<__S>(condition: &Condition, serializer: __S) -> Result<__S::Ok, __S::Error>
-            where
-                __S: Serializer,
-            {
-                match (condition.added(), condition) {
-                    (Some(added), _) => AddedCondition::serialize(&added, serializer),
-                    $((None, Condition::$claim(is)) => serializer.serialize_newtype_variant("Condition", 0, $word, is),)*
-                }
-            }
-
             /// Returns the name of the condition in scenario files.
             fn word(&self) -> &'static str {
-                match (self.added().as_deref(), self) {
-                    $((Some(AddedCondition::$added(_)), _) => $added_word,)*
-                    $((None, Condition::$claim(_)) => $word,)*
+                match self {
+                    $(Condition::$claim(_) => $word,)*
                 }
             }
 
             /// Checks that everything the condition refers to exists.
             pub(in crate::scenarios) fn check(&self, names: &Names, path: &Path) -> Result<(), Found> {
-                with_claim!(self, [$($claim)*], [$($added)*], |C, is| C::check(is, names, &path.key(self.word())))
+                with_claim!(self, [$($claim)*], |C, is| C::check(is, names, &path.key(self.word())))
             }
 
             fn exists_itself(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
-                with_claim!(self, [$($claim)*], [$($added)*], |C, is| C::exists(is, cluster))
+                with_claim!(self, [$($claim)*], |C, is| C::exists(is, cluster))
             }
 
             /// Returns whether this scenario condition is true in the current state of the simulated cluster.
             pub(in crate::scenarios) fn holds(&self, watch: &Watch<'_>) -> bool {
-                with_claim!(self, [$($claim)*], [$($added)*], |C, is| C::holds(is, watch))
+                with_claim!(self, [$($claim)*], |C, is| C::holds(is, watch))
             }
 
             /// Describes the actual state of the nodes, partitions or other objects that this scenario condition refers
             /// to. The text tells the user why the condition is not met.
             pub(in crate::scenarios) fn what_is(&self, watch: &Watch<'_>) -> Vec<String> {
-                with_claim!(self, [$($claim)*], [$($added)*], |C, is| C::what_is(is, watch))
+                with_claim!(self, [$($claim)*], |C, is| C::what_is(is, watch))
             }
         }
 
         impl fmt::Display for Condition {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                with_claim!(self, [$($claim)*], [$($added)*], |C, is| C::say(is, f))
+                with_claim!(self, [$($claim)*], |C, is| C::say(is, f))
             }
         }
     };
-}
-
-impl JsonSchema for Condition {
-    fn schema_name() -> Cow<'static, str> {
-        ConditionInFile::schema_name()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        ConditionInFile::json_schema(generator)
-    }
 }
 
 conditions! {
@@ -288,25 +216,22 @@ conditions! {
     /// Checks different conditions in different Kafka releases. Takes a map from release (or `else`) to a condition or
     /// a list of conditions. Always true in a release that matches no key.
     InEra(Table<Many<Condition>>) = "in_era";
-
-    @added {
-        /// The log of partition `of` has the given segment `count`, `base_offsets`, or size in `bytes`. The log is
-        /// checked on broker `at`, or by default on the leader.
-        Segments(SegmentsAre) = "segments";
-        /// The broker `at` is running, and has taken its log directory `dir` offline.
-        OfflineDir(OfflineDirIs) = "offline_dir";
-        /// The replica of partition `of` on broker `at` is online, and in the log directory given in `is`.
-        ReplicaDir(ReplicaDirIs) = "replica_dir";
-        /// The latest value of `key` in partition `of` equals `is`. `"is": null` means that the key is deleted or
-        /// absent. The whole log is read with `read_committed` isolation, on broker `at` or by default on the leader.
-        Latest(LatestIs) = "latest";
-        /// Like `metric`, for a metric whose value is a fraction between 0 and 1, such as
-        /// `NetworkProcessorAvgIdlePercent`. The bounds `at_least` and `at_most` are in percent.
-        MetricPercent(MetricIs) = "metric_percent";
-        /// The lag of a `group` in partition `of` equals `is`, or is `at_least` or `at_most` a number. As in
-        /// `kafka-consumer-groups.sh`, the lag is the high watermark minus the committed offset.
-        Lag(LagIs) = "lag";
-    }
+    /// The log of partition `of` has the given segment `count`, `base_offsets`, or size in `bytes`. The log is
+    /// checked on broker `at`, or by default on the leader.
+    Segments(SegmentsAre) = "segments";
+    /// The broker `at` is running, and has taken its log directory `dir` offline.
+    OfflineDir(OfflineDirIs) = "offline_dir";
+    /// The replica of partition `of` on broker `at` is online, and in the log directory given in `is`.
+    ReplicaDir(ReplicaDirIs) = "replica_dir";
+    /// The latest value of `key` in partition `of` equals `is`. `"is": null` means that the key is deleted or
+    /// absent. The whole log is read with `read_committed` isolation, on broker `at` or by default on the leader.
+    Latest(LatestIs) = "latest";
+    /// Like `metric`, for a metric whose value is a fraction between 0 and 1, such as
+    /// `NetworkProcessorAvgIdlePercent`. The bounds `at_least` and `at_most` are in percent.
+    MetricPercent(MetricIs) = "metric_percent";
+    /// The lag of a `group` in partition `of` equals `is`, or is `at_least` or `at_most` a number. As in
+    /// `kafka-consumer-groups.sh`, the lag is the high watermark minus the committed offset.
+    Lag(LagIs) = "lag";
 }
 
 written!(Condition);

@@ -8,7 +8,7 @@
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::limits::CONTROLLERS as MOST_CONTROLLERS;
 use crate::scenarios::own_assignor::OwnAssignor;
-use crate::scenarios::step::StartWord;
+use crate::scenarios::step::{Application, Machines, StartWord};
 use crate::scenarios::strict::{is_default, objects, words};
 use crate::scenarios::text::tagged;
 use crate::scenarios::words::{Many, Partition, Setting, Span, Table, WrittenBack};
@@ -25,7 +25,7 @@ pub use crate::scenarios::limits::{
 /// The simulated cluster: its nodes, topics, clients and settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-pub struct Cluster {
+pub(crate) struct Cluster {
     /// Whether the cluster uses ZooKeeper or KRaft.
     #[serde(default, skip_serializing_if = "is_default")]
     pub controller: ControllerKind,
@@ -74,6 +74,14 @@ pub struct Cluster {
     /// `clients` or `controllers` to a release.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub eras: Table<String>,
+    /// The hardware of the brokers from the end of start-up, with the keys of a `machines` step. A list describes
+    /// different brokers differently. Without it, brokers have unlimited capacity.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub machines: Many<Machines>,
+    /// How the applications of group members behave from the start, with the keys of an `application` step. A list
+    /// describes different members differently.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub application: Many<Application>,
 }
 
 /// How the cluster stores its metadata: in ZooKeeper or with KRaft.

@@ -25,7 +25,7 @@ use std::fmt;
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(transform = format::add_to_schema)]
-pub struct Scenario {
+pub(crate) struct Scenario {
     /// The location of the JSON Schema, for editors. Trial ignores it.
     #[serde(rename = "$schema", skip_serializing_if = "Option::is_none")]
     pub schema: Option<String>,

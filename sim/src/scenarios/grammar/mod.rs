@@ -1,6 +1,5 @@
 //! The grammar of scenario files. These types only deserialize, serialize and provide the JSON Schema.
 
-mod added;
 pub mod cluster;
 pub mod file;
 pub(in crate::scenarios) mod forms;

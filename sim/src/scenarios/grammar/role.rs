@@ -1,6 +1,4 @@
 //! How a scenario file refers to nodes: by name, by role, by rack, or with a list of these.
-//!
-//! The released enum [`Role`] cannot gain a variant, so a rack and a list are stored as text in [`Role::Node`].
 
 use super::words::{Many, Partition};
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name};
@@ -15,16 +13,15 @@ use std::fmt;
 
 /// The beginning of a reference to all brokers with one `broker.rack`.
 const RACK: &str = "rack ";
-/// The separator of the entries of a list. No node, topic or rack has it in its name.
+/// The separator of the entries of a printed list. No node, topic or rack has it in its name.
 const SEPARATOR: &str = ", ";
 /// The most characters of a node's name.
 const LONGEST_NAME: usize = 40;
 
 /// A reference to a node: its name, or a role such as `leader of orders-0` that is resolved to a node when it is used.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Role {
-    /// A node by name: `broker-1`, `zookeeper`, `producer-1`. The name can also be a rack (`rack a`), or several
-    /// references that are separated by commas.
+pub(crate) enum Role {
+    /// A node by name: `broker-1`, `zookeeper`, `producer-1`.
     Node(String),
     /// Refers to the broker that currently leads the given partition, according to the cluster metadata.
     Leader(TopicPartition),
@@ -33,6 +30,10 @@ pub enum Role {
     Follower(TopicPartition, usize),
     /// Refers to the node that is currently the active controller.
     Controller,
+    /// Refers to all brokers with this `broker.rack`.
+    Rack(String),
+    /// Refers to the nodes of two or more references, none of which is a list.
+    List(Vec<Role>),
 }
 
 /// Returns whether a text has the form of a node's name: lower-case letters, digits, `-` and `_`.
@@ -54,7 +55,7 @@ impl Role {
         }
         // Racks and topics are taken from the original text, because their names are case-sensitive.
         if lower.starts_with(RACK) && lower.len() > RACK.len() && !lower.contains(SEPARATOR) {
-            return Ok(Role::Node(format!("{RACK}{}", &text[RACK.len()..])));
+            return Ok(Role::Rack(text[RACK.len()..].to_owned()));
         }
         if let Some((part, of)) = lower.split_once(" of ").filter(|_| !lower.contains(SEPARATOR)) {
             let partition = Partition::parse(&text[text.len() - of.len()..])?.0;
@@ -86,33 +87,21 @@ impl Role {
     /// Reads a list of references as one reference to all of them.
     pub(in crate::scenarios) fn read_list<'de, A: SeqAccess<'de>>(list: A) -> Result<Role, A::Error> {
         let Many(roles) = Many::<Role>::deserialize(value::SeqAccessDeserializer::new(list))?;
-        Ok(match <[Role; 1]>::try_from(roles) {
-            Ok([only]) => only,
-            Err(roles) => Role::Node(roles.iter().map(Role::to_string).collect::<Vec<_>>().join(SEPARATOR)),
-        })
+        let roles: Vec<Role> = roles.iter().flat_map(Role::entries).cloned().collect();
+        Ok(<[Role; 1]>::try_from(roles).map_or_else(Role::List, |[only]| only))
     }
 
-    /// Returns the rack, if this refers to one.
-    pub(crate) fn rack(&self) -> Option<&str> {
+    /// Returns the entries of a list. Any other reference is its own only entry.
+    pub(crate) fn entries(&self) -> &[Role] {
         match self {
-            Role::Node(name) if !name.contains(SEPARATOR) => name.strip_prefix(RACK),
-            _ => None,
-        }
-    }
-
-    /// Returns the entries, if this is a list.
-    pub(crate) fn list(&self) -> Option<Vec<Role>> {
-        match self {
-            Role::Node(name) if name.contains(SEPARATOR) => {
-                name.split(SEPARATOR).map(|entry| Role::parse(entry).ok()).collect()
-            }
-            _ => None,
+            Role::List(entries) => entries,
+            one => std::slice::from_ref(one),
         }
     }
 
     /// Returns whether this is a rack or a list.
     pub(crate) fn is_several(&self) -> bool {
-        self.rack().is_some() || self.list().is_some()
+        matches!(self, Role::Rack(_) | Role::List(_))
     }
 }
 
@@ -124,15 +113,19 @@ impl fmt::Display for Role {
             Role::Follower(partition, 0) => write!(f, "follower of {partition}"),
             Role::Follower(partition, _) => write!(f, "other follower of {partition}"),
             Role::Controller => f.pad("controller"),
+            Role::Rack(rack) => f.pad(&format!("{RACK}{rack}")),
+            Role::List(entries) => {
+                f.pad(&entries.iter().map(Role::to_string).collect::<Vec<_>>().join(SEPARATOR))
+            }
         }
     }
 }
 
 impl Serialize for Role {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self.list() {
-            Some(entries) => serializer.collect_seq(entries),
-            None => serializer.collect_str(self),
+        match self {
+            Role::List(entries) => serializer.collect_seq(entries),
+            one => serializer.collect_str(one),
         }
     }
 }
@@ -200,7 +193,12 @@ mod tests {
     fn a_list_is_written_as_it_is_read() {
         let text = r#"["rack a","leader of t-0","controller"]"#;
         let role: Role = serde_json::from_str(text).unwrap();
-        assert_eq!((role.list().unwrap().len(), role.rack()), (3, None));
+        let leader = Role::Leader(TopicPartition::new("t", 0));
+        assert_eq!(role, Role::List(vec![Role::Rack("a".to_owned()), leader, Role::Controller]));
+        assert_eq!(
+            serde_json::from_str::<Role>(r#"[["rack a","leader of t-0"],"controller"]"#).unwrap(),
+            role
+        );
         assert_eq!(serde_json::to_string(&role).unwrap(), text);
         assert!(serde_json::from_str::<Role>("[]").is_err());
     }

@@ -52,7 +52,7 @@ pub(in crate::scenarios) use from_text;
 pub struct Span(pub Micros);
 
 pub use super::quantities::{Bandwidth, ByteSize, CpuTime};
-pub use super::role::Role;
+pub(crate) use super::role::Role;
 pub use crate::scenarios::limits::LONGEST_SPAN;
 
 from_text!(Span, "a duration such as \"500ms\", \"10s\" or \"2m\"", {

@@ -9,9 +9,6 @@
 use crate::observers::trace::layout::{PAGE, wrapped};
 use crate::scenarios::validate::ValidScenario;
 
-pub use super::matrix::{Cell, Row, demanded, matrix, matrix_page, rows};
-pub use super::matrix_data::matrix_json;
-
 /// A chapter of the course (the list of scenarios that teach Kafka). A chapter is a directory of scenarios on one
 /// subject.
 struct Chapter {

@@ -88,7 +88,7 @@ impl Deciding {
 
     /// Returns a line that explains why the scenario has a different result in the Kafka release `era`. The line is
     /// printed in the heading above the output of a run.
-    pub fn of_neighbour(&self, ready: &ValidScenario, era: &Era) -> String {
+    pub(crate) fn explain_neighbour(&self, ready: &ValidScenario, era: &Era) -> String {
         let file = &ready.parsed.source.name;
         let of = |rule: &'static str| {
             let values = era.rules.values();
@@ -118,7 +118,7 @@ impl Deciding {
 
     /// Returns the sentence, printed below the table that compares releases, that explains why two releases have
     /// different results.
-    pub fn between_eras(&self, ready: &ValidScenario, earlier: &Era, later: &Era) -> String {
+    pub(crate) fn explain_between(&self, ready: &ValidScenario, earlier: &Era, later: &Era) -> String {
         let file = &ready.parsed.source.name;
         let explanation = match self.known {
             Known::Chance => format!(
@@ -320,7 +320,7 @@ fn collect_effective_rules(
 
 /// Shrinks the list `all` to a minimal subset that still satisfies the predicate `do_it`. Tries to remove each element
 /// in turn, starting with the last, and keeps the removal if the predicate still returns true.
-fn smallest_subset<T: Clone, E>(
+pub fn smallest_subset<T: Clone, E>(
     mut all: Vec<T>,
     do_it: impl Fn(&[T]) -> Result<bool, E>,
 ) -> Result<Vec<T>, E> {
@@ -384,22 +384,9 @@ pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, 
 
 /// Returns the changes in Kafka's behaviour that give a scenario different results in two releases when it is run with
 /// `seed`. `earlier` is the older release.
-#[deprecated(since = "0.1.1", note = "use `differences`")]
 pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
     let runs = Runs::new(ready, seed, None, &[]);
     deciding_rules(&runs, earlier, later).unwrap_or_else(|Spent| Deciding::only(Known::Open))
-}
-
-/// Shrinks the list `all` to a minimal subset that still satisfies the predicate `do_it`. Tries to remove each element
-/// in turn, starting with the last, and keeps the removal if the predicate still returns true.
-#[deprecated(
-    since = "0.1.1",
-    note = "use `differences`, which returns a minimal set of the changes in Kafka's behaviour that make a \
-         scenario's result differ between two releases"
-)]
-pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
-    let Ok(needed) = smallest_subset(all, |some| Ok::<_, std::convert::Infallible>(do_it(some)));
-    needed
 }
 
 /// Trial performs extra runs to explain why a scenario has a different result in another Kafka release. Those runs

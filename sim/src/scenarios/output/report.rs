@@ -41,7 +41,7 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
     let otherwise = neighbours(ready, result).into_iter();
-    let otherwise = otherwise.map(|(era, deciding)| deciding.of_neighbour(ready, &era));
+    let otherwise = otherwise.map(|(era, deciding)| deciding.explain_neighbour(ready, &era));
     render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
 }
 
@@ -312,7 +312,7 @@ pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
         ));
     }
     below.extend(deciding.iter().map(|(earlier, later, deciding)| {
-        deciding.between_eras(ready, &results[*earlier].era, &results[*later].era)
+        deciding.explain_between(ready, &results[*earlier].era, &results[*later].era)
     }));
     for line in below {
         text += &wrapped(&line, PAGE).iter().map(|line| format!("{line}\n")).collect::<String>();

@@ -86,7 +86,7 @@ impl Runner<'_> {
             let assigned = assign.0.iter().map(|partition| (partition.0, start)).collect();
             self.assign(node, assigned);
         }
-        Ok(())
+        self.apply_initial()
     }
 
     fn boot_until(

@@ -9,7 +9,7 @@
 //! - `trial why` switches to other random seeds at a snapshot, to explore alternative outcomes.
 //!
 //! A snapshot cannot be used for a run that starts with a different cluster, seed, Kafka release or set of clients,
-//! because such a run differs from its first event on ([`Fork::fits`]).
+//! because such a run differs from its first event on ([`Fork::is_valid_for`]).
 
 use super::groups::Applications;
 use super::operate::Order;
@@ -124,7 +124,7 @@ pub struct Gone {
 /// that cannot be executed are skipped.
 ///
 /// # Panics
-/// If the fork does not fit the scenario (see [`Fork::fits`]).
+/// If the fork does not fit the scenario (see [`Fork::is_valid_for`]).
 pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
     host(seed, || {
         let mut runner = match going.from {
@@ -166,7 +166,7 @@ impl Fork {
     /// - If one has a condition on consumed records or on a transactional call's result, the other must have one too.
     ///
     /// The last two points matter because a run tracks the state for those conditions only if its scenario uses them.
-    pub fn fits(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
+    pub(crate) fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
         let watched = |scenario: &Scenario| {
@@ -181,7 +181,7 @@ impl Fork {
     }
 
     /// Returns whether a scenario's `condition` is true of the simulation state saved in this snapshot.
-    pub fn holds(&self, era: &Era, condition: &super::Condition) -> bool {
+    pub(crate) fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)
     }

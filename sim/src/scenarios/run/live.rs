@@ -15,7 +15,6 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Path, Segment};
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::verbs::AddedStep;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
 use kafka::era::Era;
@@ -298,22 +297,21 @@ impl<'a> Runner<'a> {
     /// Adds the node of each real client that a step names, because the client may not have connected yet.
     fn add_named_clients(&mut self, steps: &[Step]) {
         for step in steps {
-            let added = step.added();
-            let ends: Vec<&Role> = match (step.bare(), &added) {
-                (_, Some(AddedStep::Skip(skip))) => skip.expire.0.iter().collect(),
-                (Step::Cut(cut), _) => cut.from.0.iter().chain(&cut.to.0).collect(),
-                (Step::Heal(link), _) => link.from.0.iter().chain(&link.to.0).collect(),
-                (Step::SlowLink(link), _) => link.from.0.iter().chain(&link.to.0).collect(),
-                (Step::Reset(reset), _) => reset.between.iter().collect(),
-                (Step::Hold(which) | Step::Drop(which), _) => which.from.iter().chain(&which.to).collect(),
-                (Step::Delay(which), _) => which.from.iter().chain(&which.to).collect(),
-                (Step::When(when), _) => {
+            let ends: Vec<&Role> = match step.bare() {
+                Step::Skip(skip) => skip.expire.0.iter().collect(),
+                Step::Cut(cut) => cut.from.0.iter().chain(&cut.to.0).collect(),
+                Step::Heal(link) => link.from.0.iter().chain(&link.to.0).collect(),
+                Step::SlowLink(link) => link.from.0.iter().chain(&link.to.0).collect(),
+                Step::Reset(reset) => reset.between.iter().collect(),
+                Step::Hold(which) | Step::Drop(which) => which.from.iter().chain(&which.to).collect(),
+                Step::Delay(which) => which.from.iter().chain(&which.to).collect(),
+                Step::When(when) => {
                     self.add_named_clients(&when.steps);
                     continue;
                 }
                 _ => continue,
             };
-            for end in ends {
+            for end in ends.into_iter().flat_map(Role::entries) {
                 if let Role::Node(name) = end
                     && let Some(client_id) = name.strip_prefix(CLIENT_PREFIX)
                 {
@@ -381,18 +379,18 @@ impl<'a> Runner<'a> {
 
     /// Executes a step, or begins its wait and returns the longest time that it waits.
     fn begin_step(&mut self, step: &Step, path: &Path) -> Result<Option<Micros>, Stop> {
-        Ok(match (step.bare(), step.added()) {
-            (_, Some(AddedStep::Skip(skip))) => {
+        Ok(match step.bare() {
+            Step::Skip(skip) => {
                 let expire = skip.begin(self, &At::new(step, path, false))?;
                 let until = self.world.now() + skip.span.0;
                 self.live.as_mut().expect("the run is live").driver.skip(&self.world, until, expire);
                 Some(skip.span.0)
             }
-            (Step::RunFor(span), _) => {
+            Step::RunFor(span) => {
                 self.heading(&format!("run for {span}"));
                 Some(span.0)
             }
-            (Step::RunUntil(until), _) => Some(until.begin(self)),
+            Step::RunUntil(until) => Some(until.begin(self)),
             _ => {
                 let is_strict = self.in_vain.is_some() && !matches!(step, Step::MayMiss(_));
                 if let Some(why) = step.idle(self).filter(|_| is_strict) {

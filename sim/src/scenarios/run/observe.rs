@@ -119,6 +119,9 @@ impl<'a> Look<'a> {
             nodes.broker_node(broker).ok_or_else(problem)
         };
         match role {
+            Role::Rack(_) | Role::List(_) => {
+                Err(Problem::new(format!("expected one node here, but `{role}` can mean several")))
+            }
             Role::Node(name) => nodes.find(name).ok_or_else(|| {
                 let problem = Problem::new(format!("there is no node `{name}`"));
                 match nodes.has_zookeeper() && name.starts_with("controller-") {

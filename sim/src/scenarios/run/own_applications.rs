@@ -9,7 +9,7 @@ use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::limits::{STEP_BYTES, STEP_RECORDS};
 use crate::scenarios::names::ClientKind;
 use crate::scenarios::source::Path;
-use crate::scenarios::step::{AddedStep, Kind, Step, Workload};
+use crate::scenarios::step::{Application, Kind, Step, Workload};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::Span;
 use kafka::time::Micros;
@@ -45,15 +45,10 @@ impl OwnApplications {
                 names.client(name).is_some_and(|it| it.spec.settings.get("transactional.id").is_none())
             };
             let mut step = step.bare().clone();
-            let added = step.added();
-            let is_environment = matches!(step.verb(), "machines" | "slow_link" | "drop_idle");
+            let is_environment = matches!(step, Step::Machines(_) | Step::SlowLink(_) | Step::DropIdle(_));
             has_time_passed |= matches!(step, Step::RunFor(_) | Step::RunUntil(_));
             is_before_faults &= step.kind() != Kind::Fault || is_environment || !has_time_passed;
             let is_kept = match &mut step {
-                _ if added.is_some() => {
-                    is_before_faults
-                        && matches!(added, Some(AddedStep::Application(_) | AddedStep::Records(_)))
-                }
                 Step::Workload(workload) => is_plain(workload.by.insert(doer())),
                 Step::Produce(produce) => {
                     produce.acks = None;
@@ -64,7 +59,7 @@ impl OwnApplications {
                     true
                 }
                 Step::Subscribe(_) | Step::Transform(_) => true,
-                Step::Process(_) => is_before_faults,
+                Step::Process(_) | Step::Application(_) | Step::Records(_) => is_before_faults,
                 Step::CreateTopic(create) if create.refused.is_none() => {
                     let spec = names.with_defaults(&create.spec);
                     // A topic that the file deletes and creates again keeps its first form.
@@ -76,7 +71,8 @@ impl OwnApplications {
             if is_kept {
                 own.steps.push(step);
             } else if is_environment
-                || step.kind() == Kind::Application && !matches!(step.verb(), "stop_workload" | "jstack")
+                || step.kind() == Kind::Application
+                    && !matches!(step, Step::StopWorkload(_) | Step::Jstack(_))
             {
                 own.left_out.insert(step.verb().to_owned());
             }
@@ -88,13 +84,13 @@ impl OwnApplications {
     /// Removes the `application` steps that refer to records of `produce` steps that are not kept.
     fn forget_unsent_records(&mut self) {
         let sent: BTreeSet<String> = self.steps.iter().flat_map(values).cloned().collect();
-        let is_unsent = |step: &mut Step| match step.added() {
-            Some(AddedStep::Application(it)) => {
-                it.throws_on.iter().flat_map(|all| &all.0).any(|it| !sent.contains(it))
-            }
-            _ => false,
-        };
-        self.left_out.extend(self.steps.extract_if(.., is_unsent).map(|step| step.verb().to_owned()));
+        let is_unsent =
+            |it: &Application| it.throws_on.iter().flat_map(|all| &all.0).any(|it| !sent.contains(it));
+        let in_steps =
+            self.steps.extract_if(.., |step| matches!(step, Step::Application(it) if is_unsent(it)));
+        if in_steps.count() + self.cluster.application.0.extract_if(.., |it| is_unsent(it)).count() > 0 {
+            self.left_out.insert("application".to_owned());
+        }
     }
 
     /// Returns whether the kept steps send records.
@@ -152,7 +148,7 @@ pub(crate) fn is_traffic(step: &Step) -> bool {
 /// Returns the record values that a step produces, including those of the steps in a `when`.
 pub(crate) fn values(step: &Step) -> Vec<&String> {
     match step.bare() {
-        Step::Produce(produce) => produce.value.iter().chain(produce.values.iter().flatten()).collect(),
+        Step::Produce(produce) => produce.named().collect(),
         Step::When(when) => when.steps.iter().flat_map(values).collect(),
         _ => Vec::new(),
     }

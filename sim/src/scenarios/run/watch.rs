@@ -4,7 +4,7 @@
 use super::sends::{Sends, Told};
 use crate::observers::metrics::Value;
 use crate::observers::metrics::load::of_machines;
-use crate::scenarios::condition::{AddedCondition, Condition, MetricIs};
+use crate::scenarios::condition::{Condition, MetricIs};
 use crate::scenarios::observe::Look;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
@@ -118,10 +118,7 @@ pub fn asks_for_illegal_state(condition: &Condition) -> bool {
 
 /// Returns whether a scenario condition, or any condition nested in it, tests the value of a metric.
 pub fn asks_for_metrics(condition: &Condition) -> bool {
-    asks(condition, |one| {
-        matches!(one, Condition::Metric(_))
-            || matches!(one.added().as_deref(), Some(AddedCondition::MetricPercent(_)))
-    })
+    asks(condition, |one| matches!(one, Condition::Metric(_) | Condition::MetricPercent(_)))
 }
 
 /// Returns whether the predicate `is` is true for a scenario condition, or for any condition nested in it.

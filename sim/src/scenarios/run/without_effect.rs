@@ -218,7 +218,7 @@ pub(in crate::scenarios) fn may_miss(scenario: &Scenario) -> bool {
 impl Runner<'_> {
     /// Returns whether a scenario step that is about to be executed would change anything. If not, adds the step to the
     /// list of steps without effect. Always returns true in a run that does not check for such steps.
-    pub(super) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
+    pub(in crate::scenarios) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
         let Some(mut in_vain) = self.in_vain.take() else { return true };
         step.ends(self, &mut in_vain);
         let idle = step.idle(self);
@@ -229,7 +229,7 @@ impl Runner<'_> {
 
     /// Starts to track whether a scenario step that was just executed has an effect. The effect may come later. For
     /// example, a step that drops messages has an effect only when a message is actually dropped.
-    pub(super) fn track_after_step(&mut self, step: &Step, at: &At<'_>) {
+    pub(in crate::scenarios) fn track_after_step(&mut self, step: &Step, at: &At<'_>) {
         if self.in_vain.is_none() || !step.needs_time() {
             return;
         }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// A parsed scenario with its source text and the position of each value.
 #[derive(Clone, Debug)]
-pub struct Parsed {
+pub(crate) struct Parsed {
     /// The parsed scenario.
     pub scenario: Arc<Scenario>,
     /// The name and text of the file that the scenario was parsed from.
@@ -178,7 +178,7 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
             let other = slips::by_other_name(given, &known);
             match near(given, known.iter().copied().chain(expected.iter().map(String::as_str))) {
                 _ if slips::belongs_in_records(given, &known) => problem.help(slips::RECORDS_STEP),
-                _ if slips::belongs_in_machines(given, &known) => problem.help(slips::MACHINES_STEP),
+                _ if slips::belongs_in_machines(given, &known) => problem.help(slips::MACHINES),
                 _ if !other.is_empty() => {
                     let suggestions = either(&other);
                     problem.help(format!("did you mean {suggestions}?"))

@@ -206,12 +206,12 @@ pub fn belongs_in_records(given: &str, known: &[&str]) -> bool {
     keys.contains(&given) && ["to", "every", "size"].iter().all(|key| known.contains(key))
 }
 
-/// The hint for a user who needs a `machines` step, and has none or has written its keys in another place.
-pub const MACHINES_STEP: &str = "describe the brokers' machines in a step at the start of `steps`: \
-    {\"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}}";
+/// The hint for a user who has not described the brokers' machines, or has written their keys in another place.
+pub const MACHINES: &str = "describe the brokers' machines in `cluster`: \
+    \"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}";
 
-/// Returns whether the unknown key `given` belongs in a `machines` step, but is in `cluster` or at the top level of the
-/// file. The place is recognised from `known`, the keys that are valid there.
+/// Returns whether the unknown key `given` belongs in `cluster.machines`, but is in `cluster` or at the top level of
+/// the file. The place is recognised from `known`, the keys that are valid there.
 pub fn belongs_in_machines(given: &str, known: &[&str]) -> bool {
     ["machines", "machine", "cores", "page_cache", "heap", "costs"].contains(&given)
         && ["brokers", "verdicts"].iter().any(|key| known.contains(key))

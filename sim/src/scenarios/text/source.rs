@@ -1,6 +1,6 @@
 //! The text of a scenario file, and the position of each value in it.
 //!
-//! 1. Before it is read, the file is checked: it must not be a directory or larger than [`LARGEST`]. If it does not
+//! 1. Before it is read, the file is checked: it must not be a directory or larger than [`FILE_BYTES`]. If it does not
 //!    exist, a built-in scenario with that name is used.
 //! 2. The file must be UTF-8 or UTF-16. The error for invalid UTF-8 gives the position of the first invalid byte. A
 //!    byte order mark is skipped.
@@ -17,7 +17,7 @@ use std::path::Path as FilePath;
 use std::sync::{Arc, OnceLock};
 
 /// The maximum size of a scenario file in bytes.
-pub use crate::scenarios::limits::FILE_BYTES as LARGEST;
+use crate::scenarios::limits::FILE_BYTES;
 
 /// The name and text of an input file.
 #[derive(Debug)]
@@ -37,7 +37,7 @@ impl Source {
     /// # Errors
     /// If the file cannot be read, is a directory, is too large, or is not valid UTF-8 or UTF-16.
     pub fn read(path: &FilePath) -> Result<Arc<Source>, Problem> {
-        Source::read_as(path, "scenario", LARGEST)
+        Source::read_as(path, "scenario", FILE_BYTES)
     }
 
     /// Reads a file of at most `largest` bytes. `kind` names the type of file in error messages.

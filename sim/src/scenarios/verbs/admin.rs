@@ -13,7 +13,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
-use crate::scenarios::text::slips::MACHINES_STEP;
+use crate::scenarios::text::slips::MACHINES;
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Many, Partition, Role, Setting, Table};
 use kafka::command::Command;
@@ -184,7 +184,7 @@ impl Verb<SetBroker> for verb::SetBroker {
         for (name, value) in set.settings.0.iter().filter(|(name, _)| ThreadConfig::is_dynamic(name)) {
             if !has_machine {
                 let problem = Problem::new(format!("a change of `{name}` has no effect: {UNLIMITED}"));
-                return Err((path.key("settings").name(name), problem.help(MACHINES_STEP)));
+                return Err((path.key("settings").name(name), problem.help(MACHINES)));
             }
             if let Some(Setting(value)) = value {
                 check_value(name, value).map_err(|problem| (path.key("settings").key(name), problem))?;

@@ -19,30 +19,39 @@ use crate::scenarios::words::{Destination, Many, Partition, Role, Span};
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The default size in bytes of a generated record value.
 const SIZE: u32 = 100;
 
-/// Serializes and deserializes the `value` of a `produce` step. An omitted `value` key becomes `None`, and an explicit
-/// JSON `null` (a tombstone) becomes [`Produce::NULL`].
-mod nullable {
-    use super::Produce;
-    use serde::de::Error;
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+/// The `value` of a `produce` step.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(from = "Option<String>", into = "Option<String>")]
+pub enum RecordValue {
+    /// The text that identifies the record.
+    Text(String),
+    /// A tombstone, which is written as `null`.
+    Tombstone,
+}
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-        match Option::<String>::deserialize(deserializer)? {
-            Some(text) if text == Produce::NULL => {
-                Err(D::Error::custom("a record's value must be printable text"))
-            }
-            value => Ok(Some(value.unwrap_or_else(|| Produce::NULL.to_owned()))),
+impl From<Option<String>> for RecordValue {
+    fn from(value: Option<String>) -> RecordValue {
+        value.map_or(RecordValue::Tombstone, RecordValue::Text)
+    }
+}
+
+impl From<RecordValue> for Option<String> {
+    fn from(value: RecordValue) -> Option<String> {
+        match value {
+            RecordValue::Text(text) => Some(text),
+            RecordValue::Tombstone => None,
         }
     }
+}
 
-    pub fn serialize<S: Serializer>(value: &Option<String>, serializer: S) -> Result<S::Ok, S::Error> {
-        value.as_ref().filter(|value| *value != Produce::NULL).serialize(serializer)
-    }
+/// Deserializes a `value` key that is present. Serde's default would take `null` for an omitted key.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<RecordValue>, D::Error> {
+    RecordValue::deserialize(deserializer).map(Some)
 }
 
 /// The records to send: one `value`, a list of `values`, or `count` generated records of `size` bytes.
@@ -53,9 +62,9 @@ pub struct Produce {
     pub to: Destination,
     /// The value of a single record. The output of the run identifies the record by this value, so it must be unique in
     /// the scenario. `null` sends a tombstone.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "nullable")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schemars(with = "Option<String>")]
-    pub value: Option<String>,
+    pub value: Option<RecordValue>,
     /// The values of several records. They are sent in one batch, unless `every` is given.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub values: Option<Vec<String>>,
@@ -161,20 +170,19 @@ fn amount(records: u64, size: u64, path: &Path) -> Result<(), Found> {
 }
 
 impl Produce {
-    /// The placeholder that [`Produce::value`] holds when a `produce` step sends a tombstone (`"value": null`). A
-    /// scenario cannot use this string as a record value.
-    pub const NULL: &'static str = "\0null";
-
     /// Returns whether the `produce` step sends a tombstone, which is written as `"value": null`. For backward
     /// compatibility, the null is ignored if the step also has `values` or `count`.
     pub fn sends_tombstone(&self) -> bool {
-        self.value.as_deref() == Some(Produce::NULL) && self.values.is_none() && self.count.is_none()
+        self.value == Some(RecordValue::Tombstone) && self.values.is_none() && self.count.is_none()
     }
 
     /// Returns the record value in the `value` key of this `produce` step. Returns `None` if the key is missing or is
     /// `null` (a tombstone).
     fn single_value(&self) -> Option<&String> {
-        self.value.as_ref().filter(|value| *value != Produce::NULL)
+        match &self.value {
+            Some(RecordValue::Text(text)) => Some(text),
+            Some(RecordValue::Tombstone) | None => None,
+        }
     }
 
     /// Returns the number and the value size of the records that this `produce` step generates: `count` records, or one
@@ -187,7 +195,7 @@ impl Produce {
     }
 
     /// Returns the record values that the `produce` step gives explicitly, in `value` or `values`.
-    fn named(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn named(&self) -> impl Iterator<Item = &String> {
         self.single_value().into_iter().chain(self.values.iter().flatten())
     }
 

@@ -220,7 +220,7 @@ impl Verb<Cut> for verb::Cut {
 /// Returns whether two lists of nodes from scenario steps might have a node in common. A role such as `leader of
 /// orders-0` is assumed to match any node, because its node is not known until the run.
 fn may_overlap(one: &Many<Role>, other: &Many<Role>) -> bool {
-    let is_role = |role: &Role| !matches!(role, Role::Node(_)) || role.is_several();
+    let is_role = |role: &Role| !matches!(role, Role::Node(_));
     one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))
 }
 

@@ -156,6 +156,8 @@ fn assignments_without(
 }
 
 impl Verb<Role> for verb::DrainBroker {
+    const WAITS: bool = true;
+
     fn check(broker: &Role, names: &Names, path: &Path) -> Result<(), Found> {
         role(names, broker, NodeKinds::Brokers, path)
     }

@@ -2,8 +2,8 @@
 //! in the `verbs!` macro call below. It is implemented in the submodule for its subject, such as `disks`.
 //!
 //! To add a verb:
-//! 1. Add a row to the `@added` section of the `verbs!` call. The row's doc comment is user documentation: it appears
-//!    in the JSON schema, in `trial help verbs` and in the scenario reference.
+//! 1. Add a row to the `verbs!` call. The row's doc comment is user documentation: it appears in the JSON schema,
+//!    in `trial help verbs` and in the scenario reference.
 //! 2. Implement the trait [`Verb`], which validates and executes the step.
 //! 3. Define the step's argument type in the same file as the `impl`, or reuse the type of another verb.
 
@@ -15,6 +15,7 @@ mod capacity;
 mod client_quotas;
 pub(in crate::scenarios) mod disks;
 pub(in crate::scenarios) mod groups;
+mod initial;
 pub(in crate::scenarios) mod links;
 mod log_dirs;
 pub(in crate::scenarios) mod machines;
@@ -44,8 +45,7 @@ use super::source::{Found, Path};
 use super::step::{Sentence, may_miss_beside};
 use super::words::{Jump, Many, Partition, Role, Span, Table};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::borrow::Cow;
+use serde::{Deserialize, Serialize};
 
 // The argument types of the scenario steps.
 pub use {
@@ -93,11 +93,13 @@ pub(in crate::scenarios) trait Verb<Argument> {
         Ok(())
     }
 
-    /// Returns the conditions that the scenario step waits for or asserts. Overriding this method has no effect for a
-    /// kind of step that is declared in [`AddedStep`]: it is only called for the variants of [`Step`].
+    /// Returns the conditions that the scenario step waits for or asserts.
     fn conditions(argument: &Argument) -> &[Condition] {
         &[]
     }
+
+    /// Whether the step advances virtual time until its work is done, although it is not of the kind [`Kind::Time`].
+    const WAITS: bool = false;
 
     /// Adds the numbers of partitions, records and bytes that this step creates to the totals for the whole scenario.
     /// Fails if a total exceeds its limit.
@@ -147,106 +149,44 @@ pub(in crate::scenarios) trait Verb<Argument> {
 /// Evaluates `$call` with the [`Verb`] implementation for the scenario step `$step`. Expands to a `match` with one arm
 /// for each kind of step.
 ///
-/// Inside `$call`, `$marker` is the type that implements `Verb`, and `$argument` is the step's argument. The two
-/// bracketed lists are the variant names of [`Step`] and of [`AddedStep`].
+/// Inside `$call`, `$marker` is the type that implements `Verb`, and `$argument` is the step's argument. The bracketed
+/// list has the variant names of [`Step`].
 macro_rules! with_verb {
-    ($step:expr, [$($verb:ident)*], [$($added:ident)*], |$marker:ident, $argument:ident| $call:expr) => {
-        match (&$step.added(), $step.bare()) {
-            $((Some(AddedStep::$added($argument)), _) => {
-                type $marker = verb::$added;
-                $call
-            })*
-            $((None, Step::$verb($argument)) => {
+    ($step:expr, [$($verb:ident)*], |$marker:ident, $argument:pat_param| $call:expr) => {
+        match $step.bare() {
+            $(Step::$verb($argument) => {
                 type $marker = verb::$verb;
                 $call
             })*
-            (None, Step::MayMiss(_)) => unreachable!("`bare` removes the `MayMiss` wrapper"),
+            Step::MayMiss(_) => unreachable!("`bare` removes the `MayMiss` wrapper"),
         }
     };
 }
 
 /// Declares the kinds of scenario steps, such as `kill`. Each row has the form
 /// `Variant(ArgumentType) = "keyword", Kind;`, where the keyword is the step's name in scenario files.
-///
-/// The rows before `@added` become the variants of [`Step`], which cannot gain a variant without breaking the public
-/// API. Put new rows in the `@added` section, whose rows become the variants of [`AddedStep`].
 macro_rules! verbs {
-    (
-        $($(#[$about:meta])* $verb:ident($argument:ty) = $word:literal, $kind:ident;)*
-        @added {
-            $($(#[$added_about:meta])* $added:ident($added_argument:ty) = $added_word:literal, $added_kind:ident;)*
-        }
-    ) => {
+    ($($(#[$about:meta])* $verb:ident($argument:ty) = $word:literal, $kind:ident;)*) => {
         /// One step of a scenario: its kind, such as `kill`, and its argument.
-        ///
-        /// Further kinds of step are declared in [`AddedStep`], because a new variant here would break the public API.
-        /// Those steps are encoded in the argument of the `Resend` variant. A `Resend` value is therefore a real
-        /// `resend` step only if [`Step::added`] returns `None`.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum Step {
-            $($(#[$about])* $verb($argument),)*
+        #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+        #[serde(remote = "Self")]
+        #[schemars(rename = "Step", transform = may_miss_beside)]
+        pub(crate) enum Step {
+            $($(#[$about])* #[serde(rename = $word)] $verb($argument),)*
             /// Wraps a scenario step that is allowed to have no effect, such as a `drop` step that may match no
             /// message. Normally a step without effect fails the run. In a scenario file, the step has the key
             /// `"may_miss": true`.
+            #[serde(skip)]
             MayMiss(Box<Step>),
-        }
-
-        /// Additional kinds of scenario steps. They are not variants of [`Step`], because a new variant there would
-        /// break the public API. `Step::from` encodes an `AddedStep` as a `Step`, and [`Step::added`] decodes it.
-        #[derive(Clone, PartialEq, Debug, Deserialize, Serialize)]
-        #[non_exhaustive]
-        pub enum AddedStep {
-            $($(#[$added_about])* #[serde(rename = $added_word)] $added($added_argument),)*
-        }
-
-        /// One step of a scenario: its kind, such as `kill`, and its argument.
-        #[derive(Deserialize, JsonSchema)]
-        #[serde(rename = "Step")]
-        #[schemars(transform = may_miss_beside)]
-        enum StepInFile {
-            $($(#[$about])* #[serde(rename = $word)] $verb($argument),)*
-            $($(#[$added_about])* #[serde(rename = $added_word)] $added($added_argument),)*
         }
 
         /// One empty type for each kind of scenario step, such as `kill`. Each type implements the `Verb` trait for
         /// that kind of step.
         mod verb {
             $($(#[$about])* pub struct $verb;)*
-            $($(#[$added_about])* pub struct $added;)*
         }
 
         impl Step {
-            /// Deserializes a scenario step from its keyword, such as `kill`, and its argument. Does not read the
-            /// optional `may_miss` flag, which allows the step to have no effect.
-            ///
-            /// # Errors
-            /// If the keyword is unknown, or its argument is invalid.
-            pub fn deserialize<'de, __D>(deserializer: __D) -> Result<Step, __D::Error>
-            where
-                __D: Deserializer<'de>,
-            {
-                Ok(match StepInFile::deserialize(deserializer)? {
-                    $(StepInFile::$verb(argument) => Step::$verb(argument),)*
-                    $(StepInFile::$added(argument) => AddedStep::$added(argument).into(),)*
-                })
-            }
-
-            /// Serializes a scenario step as its keyword, such as `kill`, and its argument. Does not write the optional
-            /// `may_miss` flag, which allows the step to have no effect.
-            ///
-            /// # Errors
-            /// If the serializer fails.
-            pub fn serialize<__S>(step: &Step, serializer: __S) -> Result<__S::Ok, __S::Error>
-            where
-                __S: Serializer,
-            {
-                match (step.added(), step.bare()) {
-                    (Some(added), _) => added.serialize(serializer),
-                    $((None, Step::$verb(argument)) => serializer.serialize_newtype_variant("Step", 0, $word, argument),)*
-                    (None, Step::MayMiss(_)) => unreachable!("`bare` removes the `MayMiss` wrapper"),
-                }
-            }
-
             /// Returns the keyword that scenario files use for this kind of step, such as `kill`.
             pub fn verb(&self) -> &'static str {
                 self.row().0
@@ -258,10 +198,9 @@ macro_rules! verbs {
             }
 
             fn row(&self) -> (&'static str, Kind) {
-                match (self.added(), self.bare()) {
-                    $((Some(AddedStep::$added(_)), _) => ($added_word, Kind::$added_kind),)*
-                    $((None, Step::$verb(_)) => ($word, Kind::$kind),)*
-                    (None, Step::MayMiss(_)) => unreachable!("`bare` removes the `MayMiss` wrapper"),
+                match self {
+                    $(Step::$verb(_) => ($word, Kind::$kind),)*
+                    Step::MayMiss(step) => step.row(),
                 }
             }
         }
@@ -270,98 +209,80 @@ macro_rules! verbs {
         /// in that kind's `Verb` implementation. For the `MayMiss` wrapper, they dispatch on the step inside it.
         impl Step {
             pub(in crate::scenarios) fn names(&self, names: &mut Names, path: &Path) -> Result<(), Found> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::names(argument, names, &path.key(self.verb()))
                 })
             }
 
             pub(in crate::scenarios) fn check(&self, names: &Names, path: &Path) -> Result<(), Found> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::check(argument, names, &path.key(self.verb()))
                 })
             }
 
             pub(in crate::scenarios) fn exists(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::exists(argument, cluster)
                 })
             }
 
             pub(in crate::scenarios) fn size(&self, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::size(argument, size, names, &path.key(self.verb()))
                 })
             }
 
             pub(in crate::scenarios) fn settings(&self, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::settings(argument, topics, &path.key(self.verb()))
                 })
             }
 
             pub(in crate::scenarios) fn effect(&self, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::effect(argument, whole, &path.key(self.verb()))
                 })
             }
 
             pub(in crate::scenarios) fn ends(&self, run: &Runner<'_>, earlier: &mut InVain) {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::ends(argument, run, earlier)
                 })
             }
 
             pub(in crate::scenarios) fn idle(&self, run: &Runner<'_>) -> Option<String> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::idle(argument, run)
                 })
             }
 
             pub(in crate::scenarios) fn act(&self, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::act(argument, run, at)
                 })
             }
 
             pub(in crate::scenarios) fn needs(&self, run: &Runner<'_>, at: &At<'_>) -> Option<Needs> {
-                with_verb!(self, [$($verb)*], [$($added)*], |V, argument| {
+                with_verb!(self, [$($verb)*], |V, argument| {
                     V::needs(argument, run, at)
                 })
             }
 
             pub(in crate::scenarios) fn needs_time(&self) -> bool {
                 matches!(self.kind(), Kind::Application | Kind::Fault)
-                    && with_verb!(self, [$($verb)*], [$($added)*], |V, argument| V::needs_time(argument))
+                    && with_verb!(self, [$($verb)*], |V, argument| V::needs_time(argument))
             }
 
             pub(in crate::scenarios) fn conditions(&self) -> &[Condition] {
-                match self {
-                    $(Step::$verb(argument) => verb::$verb::conditions(argument),)*
-                    Step::MayMiss(step) => step.conditions(),
-                }
+                with_verb!(self, [$($verb)*], |V, argument| V::conditions(argument))
+            }
+
+            /// Returns whether the step advances virtual time until its work is done.
+            pub(in crate::scenarios) fn waits(&self) -> bool {
+                with_verb!(self, [$($verb)*], |V, _| V::WAITS)
             }
         }
     };
-}
-
-impl AddedStep {
-    /// Returns whether the step advances virtual time until its work is done.
-    pub(in crate::scenarios) fn waits(&self) -> bool {
-        matches!(
-            self,
-            AddedStep::RollingRestart(_) | AddedStep::DrainBroker(_) | AddedStep::PrepareTransaction(_)
-        )
-    }
-}
-
-impl JsonSchema for Step {
-    fn schema_name() -> Cow<'static, str> {
-        StepInFile::schema_name()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        StepInFile::json_schema(generator)
-    }
 }
 
 verbs! {
@@ -536,66 +457,63 @@ verbs! {
     /// Runs the steps in `do` once, as soon as a condition holds. The scenario continues in the meantime, and the
     /// condition is checked after each simulation event. `after` adds a delay before the steps run.
     When(When) = "when", Trigger;
-
-    @added {
-        /// Moves the wall clocks of all nodes forward at once by a duration, such as `7d`. Records, files and producer
-        /// state then appear that much older. No virtual time passes, so timers do not advance.
-        Age(Jump) = "age", Fault;
-        /// Gives brokers a limited capacity, and switches on the model of their threads and queues. `of` lists the
-        /// brokers. The other keys are `cores`, the bandwidths `network` and `disk`, the disk's `seek` time, the size
-        /// of the `page_cache` and the `heap`, and CPU `costs`. A later step changes only the keys that it has.
-        Machines(Machines) = "machines", Fault;
-        /// Injects or ends a disk fault in one log directory. `at` is the broker, `dir` is the directory, and `fault`
-        /// says what happens. The disk can fail, become full, or be limited to a capacity in bytes. It can also be
-        /// repaired, or replaced by an empty disk.
-        LogDir(LogDirStep) = "log_dir", Fault;
-        /// Starts to move a replica between the log directories of a broker. `of` is the partition, `at` the broker,
-        /// and `to` the new directory. Requires 1.1 or later.
-        MoveReplica(MoveReplica) = "move_replica", Operator;
-        /// Limits reassignments to a `rate` in bytes per second, as `kafka-reassign-partitions.sh --execute --throttle`
-        /// does. With `reassign`, the step also starts a reassignment. Without it, the step sets the rate of the
-        /// reassignments in progress.
-        Throttle(Throttle) = "throttle", Operator;
-        /// Removes the throttles of a completed reassignment, as `kafka-reassign-partitions.sh --verify` does. The
-        /// throttles stay while any reassignment is in progress. Takes one or more partitions.
-        VerifyReassignment(Many<Partition>) = "verify_reassignment", Operator;
-        /// Configures the records that later `produce` and `workload` steps send: their `timestamp`, their `keys`, and
-        /// the percentage of `tombstones` among them.
-        Records(Records) = "records", Application;
-        /// Sets or removes the quotas of the client id `client_id`, or the default quotas of all client ids. Each
-        /// broker enforces a quota separately.
-        SetQuota(SetQuota) = "set_quota", Operator;
-        /// In `trial serve`, lets a duration pass at once instead of in real time. The group members of real clients
-        /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
-        /// the step is the same as `run_for`.
-        Skip(Skip) = "skip", Time;
-        /// Starts a `node` that is down with another `release` or other `settings`. A setting with the value `null`
-        /// returns to its default. The node keeps both through later restarts.
-        RestartWith(RestartWith) = "restart_with", Fault;
-        /// Stops and restarts nodes cleanly, one at a time, and the active controller last. `of` is `brokers`,
-        /// `controllers`, `consumers`, a rack or a list. The step waits until each node has caught up, or for the fixed
-        /// time `wait`. With `release` or `settings`, it is an upgrade or a deployment.
-        RollingRestart(RollingRestart) = "rolling_restart", Operator;
-        /// Starts a new broker with an empty disk. Takes its `name`, and optionally its `release`, its `settings` and
-        /// `wrong_cluster_id`. Kafka moves no replicas to it.
-        AddBroker(AddBroker) = "add_broker", Fault;
-        /// Reassigns all replicas of a broker to the other brokers, and waits until they have moved. Takes the broker.
-        DrainBroker(Role) = "drain_broker", Operator;
-        /// Removes the registration of a broker, as `kafka-cluster.sh unregister` does. Takes the broker. KRaft only.
-        UnregisterBroker(Role) = "unregister_broker", Operator;
-        /// Makes the network drop the connections `from` some nodes `to` others `after` they have been idle for a
-        /// time, as a load balancer does. This lasts until the run ends.
-        DropIdle(DropIdle) = "drop_idle", Fault;
-        /// Ends the `workload` steps of producers before their time is over. Takes one or more producer names.
-        StopWorkload(Many<String>) = "stop_workload", Application;
-        /// Changes the application of the consumers in `by`: a varying processing time, records that throw, what it
-        /// does after an exception, and whether it commits the offset after its last record.
-        Application(Application) = "application", Application;
-        /// A transactional producer flushes, and stores its producer id and epoch outside its process, as Flink does
-        /// in a checkpoint. Takes the producer name.
-        PrepareTransaction(String) = "prepare_transaction", Operator;
-        /// A new producer commits the transaction that was prepared with its `transactional.id`, without
-        /// `initTransactions`, as Flink does after a failover. Takes the producer name.
-        CommitPrepared(String) = "commit_prepared", Application;
-    }
+    /// Moves the wall clocks of all nodes forward at once by a duration, such as `7d`. Records, files and producer
+    /// state then appear that much older. No virtual time passes, so timers do not advance.
+    Age(Jump) = "age", Fault;
+    /// Gives brokers a limited capacity, and switches on the model of their threads and queues. `of` lists the
+    /// brokers. The other keys are `cores`, the bandwidths `network` and `disk`, the disk's `seek` time, the size
+    /// of the `page_cache` and the `heap`, and CPU `costs`. A later step changes only the keys that it has.
+    Machines(Machines) = "machines", Fault;
+    /// Injects or ends a disk fault in one log directory. `at` is the broker, `dir` is the directory, and `fault`
+    /// says what happens. The disk can fail, become full, or be limited to a capacity in bytes. It can also be
+    /// repaired, or replaced by an empty disk.
+    LogDir(LogDirStep) = "log_dir", Fault;
+    /// Starts to move a replica between the log directories of a broker. `of` is the partition, `at` the broker,
+    /// and `to` the new directory. Requires 1.1 or later.
+    MoveReplica(MoveReplica) = "move_replica", Operator;
+    /// Limits reassignments to a `rate` in bytes per second, as `kafka-reassign-partitions.sh --execute --throttle`
+    /// does. With `reassign`, the step also starts a reassignment. Without it, the step sets the rate of the
+    /// reassignments in progress.
+    Throttle(Throttle) = "throttle", Operator;
+    /// Removes the throttles of a completed reassignment, as `kafka-reassign-partitions.sh --verify` does. The
+    /// throttles stay while any reassignment is in progress. Takes one or more partitions.
+    VerifyReassignment(Many<Partition>) = "verify_reassignment", Operator;
+    /// Configures the records that later `produce` and `workload` steps send: their `timestamp`, their `keys`, and
+    /// the percentage of `tombstones` among them.
+    Records(Records) = "records", Application;
+    /// Sets or removes the quotas of the client id `client_id`, or the default quotas of all client ids. Each
+    /// broker enforces a quota separately.
+    SetQuota(SetQuota) = "set_quota", Operator;
+    /// In `trial serve`, lets a duration pass at once instead of in real time. The group members of real clients
+    /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
+    /// the step is the same as `run_for`.
+    Skip(Skip) = "skip", Time;
+    /// Starts a `node` that is down with another `release` or other `settings`. A setting with the value `null`
+    /// returns to its default. The node keeps both through later restarts.
+    RestartWith(RestartWith) = "restart_with", Fault;
+    /// Stops and restarts nodes cleanly, one at a time, and the active controller last. `of` is `brokers`,
+    /// `controllers`, `consumers`, a rack or a list. The step waits until each node has caught up, or for the fixed
+    /// time `wait`. With `release` or `settings`, it is an upgrade or a deployment.
+    RollingRestart(RollingRestart) = "rolling_restart", Operator;
+    /// Starts a new broker with an empty disk. Takes its `name`, and optionally its `release`, its `settings` and
+    /// `wrong_cluster_id`. Kafka moves no replicas to it.
+    AddBroker(AddBroker) = "add_broker", Fault;
+    /// Reassigns all replicas of a broker to the other brokers, and waits until they have moved. Takes the broker.
+    DrainBroker(Role) = "drain_broker", Operator;
+    /// Removes the registration of a broker, as `kafka-cluster.sh unregister` does. Takes the broker. KRaft only.
+    UnregisterBroker(Role) = "unregister_broker", Operator;
+    /// Makes the network drop the connections `from` some nodes `to` others `after` they have been idle for a
+    /// time, as a load balancer does. This lasts until the run ends.
+    DropIdle(DropIdle) = "drop_idle", Fault;
+    /// Ends the `workload` steps of producers before their time is over. Takes one or more producer names.
+    StopWorkload(Many<String>) = "stop_workload", Application;
+    /// Changes the application of the consumers in `by`: a varying processing time, records that throw, what it
+    /// does after an exception, and whether it commits the offset after its last record.
+    Application(Application) = "application", Application;
+    /// A transactional producer flushes, and stores its producer id and epoch outside its process, as Flink does
+    /// in a checkpoint. Takes the producer name.
+    PrepareTransaction(String) = "prepare_transaction", Operator;
+    /// A new producer commits the transaction that was prepared with its `transactional.id`, without
+    /// `initTransactions`, as Flink does after a failover. Takes the producer name.
+    CommitPrepared(String) = "commit_prepared", Application;
 }

@@ -24,6 +24,8 @@ fn producer<'a>(run: &'a Runner<'_>, node: NodeId) -> &'a Producer {
 }
 
 impl Verb<String> for verb::PrepareTransaction {
+    const WAITS: bool = true;
+
     fn check(name: &String, names: &Names, path: &Path) -> Result<(), Found> {
         transactional(names, name, path)
     }

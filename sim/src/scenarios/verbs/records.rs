@@ -1,6 +1,6 @@
 //! The step `records`, which sets the timestamps, keys and tombstones of a producer's later records.
 
-use super::{AddedStep, Produce, Step, Verb, verb};
+use super::{Produce, Step, Verb, verb};
 use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::limits::KEYS;
 use crate::scenarios::names::{ClientKind, Names};
@@ -259,20 +259,20 @@ impl Records {
         // therefore does not show whether it runs before or after the `records` step.
         let is_nested = |path: &Path| path.segments().len() > 2;
         let own = whole.steps.iter().position(|(_, step)| step.key("records") == *path).unwrap_or_default();
-        let mut replacements: Vec<Records> = Vec::new();
+        let mut replacements: Vec<&Records> = Vec::new();
         let mut users = Vec::new();
         for (index, (step, at)) in whole.steps.iter().enumerate() {
             let is_timed = !is_nested(at) && !is_nested(&whole.steps[own].1);
             if is_timed && index <= own {
                 continue;
             }
-            let user = match (step.added(), step.bare()) {
-                (Some(AddedStep::Records(later)), _) if is_timed => {
+            let user = match step.bare() {
+                Step::Records(later) if is_timed => {
                     replacements.push(later);
                     continue;
                 }
-                (_, Step::Produce(produce)) => Some(produce),
-                (_, Step::Workload(_)) => None,
+                Step::Produce(produce) => Some(produce),
+                Step::Workload(_) => None,
                 _ => continue,
             };
             let producer = whole.names.doers.of(&at.key(step.verb()));

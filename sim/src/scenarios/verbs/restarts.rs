@@ -284,6 +284,8 @@ fn has_caught_up(node: NodeId, committed: Offset, run: &Runner<'_>) -> bool {
 }
 
 impl Verb<RollingRestart> for verb::RollingRestart {
+    const WAITS: bool = true;
+
     fn check(roll: &RollingRestart, names: &Names, path: &Path) -> Result<(), Found> {
         check_served(roll.change(), names, path)?;
         if roll.all_of_a_kind(names).is_some() {

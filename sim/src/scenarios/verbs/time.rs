@@ -6,7 +6,6 @@ use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::settings::SettingsCheck;
 use crate::scenarios::check::size::Size;
 use crate::scenarios::check::steps::steps;
-use crate::scenarios::condition::AddedCondition;
 use crate::scenarios::condition::{Condition, check_all};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
@@ -285,11 +284,10 @@ fn show(expected: &[Condition], run: &mut Runner<'_>) {
     for condition in expected {
         let measured = match condition {
             Condition::Waited(waited) => run.watch().longest_wait_in_words(waited.of.0),
-            Condition::Metric(metric) => run.watch().metric_in_words(metric),
-            other => match other.added().as_deref() {
-                Some(AddedCondition::MetricPercent(metric)) => run.watch().metric_in_words(metric),
-                _ => continue,
-            },
+            Condition::Metric(metric) | Condition::MetricPercent(metric) => {
+                run.watch().metric_in_words(metric)
+            }
+            _ => continue,
         };
         run.world.recorder.say(Voice::Says, &measured);
     }

@@ -363,7 +363,7 @@ impl BaseCluster {
         }
         if !self.set.is_empty() {
             let mut scenario = bare(built, era);
-            let mut names = Names::of(&scenario).map_err(|(_, problem)| problem)?;
+            let mut names = Names::declared_in(&scenario).map_err(|(_, problem)| problem)?;
             given::apply(&mut scenario, &mut names, &self.set, &[era])?;
             built = scenario.cluster;
             for client in names.clients {

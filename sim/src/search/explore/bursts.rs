@@ -15,7 +15,7 @@ use super::profile::{Family, FaultKind};
 use super::settings::{Shape, broker};
 use super::workload::{Planned, batch, produce};
 use crate::scenarios::condition::{Condition, ControllerIs, IsrIs, LeaderIs, ReplicaIs};
-use crate::scenarios::step::{Fault, Step, When};
+use crate::scenarios::step::{Fault, RecordValue, Step, When};
 use crate::scenarios::words::{Many, Partition, Role, Span};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
@@ -216,7 +216,7 @@ impl Bursts<'_> {
         if act.one_in(4, 4) {
             step.values = Some(batch(&value));
         } else {
-            step.value = Some(value.clone());
+            step.value = Some(RecordValue::Text(value.clone()));
         }
         let is_there = self.add(burst, vec![(Micros::ZERO, Step::Produce(step))]);
         if is_there && act.one_in(5, 4) {

@@ -16,7 +16,7 @@ use super::settings::{Shape, millis, set};
 use super::workload::produce;
 use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
 use crate::scenarios::groups::{CommitsWord, Process, Subscribe};
-use crate::scenarios::step::{Delay, Messages, Produce, Step};
+use crate::scenarios::step::{Delay, Messages, Produce, RecordValue, Step};
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::{Era, Release};
@@ -230,7 +230,10 @@ pub fn settle(shape: &Shape) -> Vec<Step> {
     }
     if !shape.members.is_empty() {
         steps.push(Step::RunFor(JOINED));
-        let last = |to: usize| Produce { value: Some(format!("last{to}")), ..produce(shape, 0, to) };
+        let last = |to: usize| Produce {
+            value: Some(RecordValue::Text(format!("last{to}"))),
+            ..produce(shape, 0, to)
+        };
         steps.extend((0..shape.partitions.len()).map(|to| Step::Produce(last(to))));
     }
     steps

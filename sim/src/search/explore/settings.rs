@@ -125,6 +125,8 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         consumers: ClientSpec::default(),
         clients: clients_of(draws, era, &mut shape),
         eras: Table::default(),
+        machines: Default::default(),
+        application: Default::default(),
     };
     match profile {
         Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),

@@ -12,7 +12,7 @@ use super::profile::has_transactions;
 use super::settings::{Shape, millis, set};
 use super::workload::{Planned, produce};
 use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
-use crate::scenarios::step::{Produce, Step, Transform};
+use crate::scenarios::step::{Produce, RecordValue, Step, Transform};
 use crate::scenarios::words::{Destination, Role, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
@@ -74,7 +74,12 @@ pub(super) fn add(
         let draw = draws.about(Purpose::Transforms, number);
         let at = Micros(window.0 / u64::from(RECORDS) * u64::from(number));
         let to = Destination(TopicPartition::new(INPUT, draw.up_to(0, 1) as i32));
-        let record = Produce { to, key: None, value: Some(format!("i{number}")), ..produce(shape, 0, 0) };
+        let record = Produce {
+            to,
+            key: None,
+            value: Some(RecordValue::Text(format!("i{number}"))),
+            ..produce(shape, 0, 0)
+        };
         planned.push((at, Step::Produce(record)));
         if draw.one_in(1, 4) {
             let (consumer, producer) = draw.of(2, &INSTANCES);

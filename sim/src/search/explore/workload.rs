@@ -3,7 +3,7 @@
 
 use super::draw::{Draws, Purpose};
 use super::settings::{CONSUMER, Shape};
-use crate::scenarios::step::{Consume, Produce, StartWord, Step};
+use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
@@ -80,7 +80,7 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]
             let step = if draw.one_in(place + 3, 4) {
                 Produce { values: Some(batch(&value)), ..produce(shape, by, to) }
             } else {
-                Produce { value: Some(value), ..produce(shape, by, to) }
+                Produce { value: Some(RecordValue::Text(value)), ..produce(shape, by, to) }
             };
             planned.push((Micros(at), Step::Produce(step)));
         }

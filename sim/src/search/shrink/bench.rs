@@ -63,7 +63,7 @@ pub struct Bench<'a, C> {
     /// the same violated properties and the same lost records.
     pub same_verdict: bool,
     /// The executor on which the shrinker runs simplified scenarios to test whether they still fail.
-    pub crew: &'a C,
+    pub executor: &'a C,
     /// The number of candidate scenarios that the shrinker has tried so far.
     pub tries: u64,
     /// Whether the shrinker must stop, because it has tried the maximum number of scenarios or has reached its time
@@ -123,7 +123,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         failure: Failure,
         reason: Reason,
         events: u64,
-        crew: &'a C,
+        executor: &'a C,
         most_tries: u64,
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
@@ -156,7 +156,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             reason,
             seeds: Vec::new(),
             same_verdict: false,
-            crew,
+            executor,
             tries: 0,
             stopped: false,
             release: case.release,
@@ -214,7 +214,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     }
 
     /// Returns the JSON paths of the wait steps that time out when the current scenario runs with the fix.
-    pub fn unmet_when_mended(&self) -> &BTreeSet<String> {
+    pub fn unmet_when_fixed(&self) -> &BTreeSet<String> {
         &self.held.unmet
     }
 
@@ -235,7 +235,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     }
 
     fn fixed(&self, case: &Case) -> Option<Case> {
-        self.reason.cure()?.given_to(case)
+        self.reason.cure()?.applied_to(case)
     }
 
     /// Runs a test case. If the case begins with the same steps as the earlier run `past`, those steps are not
@@ -244,7 +244,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         let ready = case.ready().ok()?;
         let fork = past
             .filter(|past| same_world(past.ready.scenario(), &case.plan))
-            .and_then(|past| past.forks.iter().rev().find(|fork| fork.fits(&past.ready, &ready)));
+            .and_then(|past| past.forks.iter().rev().find(|fork| fork.is_valid_for(&past.ready, &ready)));
         let going = Going { budget: self.budget, forgiving: true, from: fork, keep, ..Going::default() };
         let gone = go(&ready, era_of(&ready), case.seed, going);
         let skipped = fork.map_or(0, |fork| fork.world.events());
@@ -335,7 +335,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             }
             let left = usize::try_from(self.most_tries - self.tries).unwrap_or(usize::MAX);
             let some = &some[..some.len().min(left)];
-            let found = self.crew.first(some.len(), &|index| self.try_one(&some[index]));
+            let found = self.executor.first(some.len(), &|index| self.try_one(&some[index]));
             let tried = found.as_ref().map_or(some.len(), |(index, _)| index + 1);
             self.count(pass, tried as u64);
             if let Some((index, tried)) = found {

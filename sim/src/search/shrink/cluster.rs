@@ -256,6 +256,8 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     with(&|plan| plan.cluster.disks.flush = None);
     with(&|plan| plan.cluster.controller_at = None);
     with(&|plan| plan.cluster.eras.0.clear());
+    with(&|plan| plan.cluster.machines.0.clear());
+    with(&|plan| plan.cluster.application.0.clear());
     with(&|plan| plan.rules.0.clear());
     for index in 0..plan.rules.0.len() {
         with(&|plan| drop(plan.rules.0.remove(index)));

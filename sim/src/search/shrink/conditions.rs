@@ -107,7 +107,7 @@ fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     let (Some(before), Some(after)) = (before, after) else { return };
     let era = era_of(bench.ready());
     let mut conditions = conditions(&bench.ready().names.values, after);
-    conditions.retain(|condition| after.holds(era, condition) && !before.holds(era, condition));
+    conditions.retain(|condition| after.meets(era, condition) && !before.meets(era, condition));
     let single = plans(bench.plan(), index, conditions.iter().cloned());
     if best(bench, "conditions", &single, false) {
         return;
@@ -145,7 +145,7 @@ fn acknowledged<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     let era = era_of(bench.ready());
     let values = bench.ready().names.values.iter().rev();
     let acked = values.map(|value| Condition::Acked(Many(vec![value.clone()])));
-    let news = acked.filter(|acked| after.holds(era, acked) && !before.holds(era, acked));
+    let news = acked.filter(|acked| after.meets(era, acked) && !before.meets(era, acked));
     let candidates = plans(bench.plan(), index, news);
     best(bench, "conditions", &candidates, false);
 }

@@ -26,9 +26,9 @@ struct Default {
 /// Returns a copy of the scenario that explicitly sets some Kafka settings to their defaults in the release `failing`.
 /// A setting is added only if another release has a different default that changes the scenario's result. The result in
 /// the release `failing` stays the same.
-pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
+pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, executor: &C) -> Scenario {
     let all: Vec<Release> = can_run().collect();
-    let verdicts = |chosen: &[Default], among: &[Release]| outcomes(&with(scenario, chosen), among, crew);
+    let verdicts = |chosen: &[Default], among: &[Release]| outcomes(&with(scenario, chosen), among, executor);
     // An explicit default can mean something else than no value. Up to 2.8, for example, an idempotent producer uses
     // `acks=all` if `acks` is unset, and rejects the default `acks=1`.
     let (mut chosen, original) = (Vec::new(), verdicts(&[], &[failing]));

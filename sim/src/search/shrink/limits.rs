@@ -6,7 +6,7 @@
 
 use crate::engine::load::MachineSpec;
 use crate::scenarios::file::Scenario;
-use crate::scenarios::step::{AddedStep, Step};
+use crate::scenarios::step::Step;
 use crate::scenarios::words::{Setting, Table};
 use crate::simulation::World;
 use kafka::config::{ThreadConfig, ThrottleSide};
@@ -42,14 +42,14 @@ fn set_by(steps: &[Step]) -> BTreeSet<String> {
 /// so the limits that such a step removes stay in `limits`.
 fn follow(steps: &[Step], is_certain: bool, limits: &mut BTreeSet<(Option<String>, String)>) {
     for step in steps {
-        let (whose, Table(changes)): (_, Table<Option<Setting>>) = match (step.added(), step.bare()) {
-            (Some(AddedStep::SetQuota(set)), _) => (set.client_id, set.settings),
-            (None, Step::SetBroker(set)) => {
+        let (whose, Table(changes)): (_, Table<Option<Setting>>) = match step.bare() {
+            Step::SetQuota(set) => (set.client_id.clone(), set.settings.clone()),
+            Step::SetBroker(set) => {
                 let mut settings = set.settings.clone();
                 settings.0.retain(|(name, _)| ThreadConfig::CONNECTION_LIMITS.contains(&name.as_str()));
                 (set.broker.as_ref().map(ToString::to_string), settings)
             }
-            (None, Step::When(when)) => {
+            Step::When(when) => {
                 follow(&when.steps, false, limits);
                 continue;
             }

@@ -219,10 +219,10 @@ fn names(result: &RunResult) -> Vec<&'static str> {
 ///
 /// # Errors
 /// If the case does not fail, or does not have the requested failure.
-pub fn shrink<C: Executor>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
+pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
-    let mut bench = Bench::new(case, failure, reason, events, crew, most_tries, go_on)?;
+    let mut bench = Bench::new(case, failure, reason, events, executor, most_tries, go_on)?;
     reduce::all(&mut bench);
     // If the cause of the failure was not found before shrinking, search again with the shrunk scenario. It often fails
     // reliably even if the original scenario failed for too few seeds to identify a cause.

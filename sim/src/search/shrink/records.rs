@@ -2,7 +2,7 @@
 //! printed events of the run can identify a lost record.
 
 use crate::scenarios::file::Scenario;
-use crate::scenarios::step::{Produce, Step, Workload};
+use crate::scenarios::step::{Produce, RecordValue, Step, Workload};
 use crate::scenarios::words::Many;
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ fn smaller_produce(plan: &Scenario, produce: &Produce) -> Vec<Produce> {
     let mut all = Vec::new();
     if let Some(values) = &produce.values {
         for value in values {
-            let (value, values) = (Some(value.clone()), None);
+            let (value, values) = (Some(RecordValue::Text(value.clone())), None);
             all.push(Produce { value, values, every: None, ..produce.clone() });
         }
         let half = values.len() / 2;
@@ -67,7 +67,7 @@ fn smaller_produce(plan: &Scenario, produce: &Produce) -> Vec<Produce> {
 /// Returns a copy of a scenario's `produce` step that sends only one record. The record gets an explicit value, such as
 /// `m1`, instead of a generated one.
 fn named(plan: &Scenario, produce: &Produce) -> Produce {
-    let value = Some(free_name(plan));
+    let value = Some(RecordValue::Text(free_name(plan)));
     Produce { value, values: None, count: None, size: None, every: None, ..produce.clone() }
 }
 
@@ -76,7 +76,7 @@ fn smaller_workload(plan: &Scenario, workload: &Workload) -> Vec<Step> {
     for partition in &workload.to.0 {
         let produce = Produce {
             to: *partition,
-            value: Some(free_name(plan)),
+            value: Some(RecordValue::Text(free_name(plan))),
             values: None,
             count: None,
             size: None,
@@ -115,10 +115,7 @@ fn free_name(plan: &Scenario) -> String {
     fn collect(steps: &[Step], taken: &mut BTreeSet<String>) {
         for step in steps {
             match step {
-                Step::Produce(produce) => {
-                    taken.extend(produce.value.iter().cloned());
-                    taken.extend(produce.values.iter().flatten().cloned());
-                }
+                Step::Produce(produce) => taken.extend(produce.named().cloned()),
                 Step::When(when) => collect(&when.steps, taken),
                 _ => {}
             }

@@ -100,7 +100,7 @@ fn remove_randomness<C: Executor>(bench: &mut Bench<'_, C>) {
 pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     let (case, held) = (bench.case(), &*bench);
     let verdict = held.verdict();
-    let all = bench.crew.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
+    let all = bench.executor.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
     bench.count("seeds", ROBUST);
     (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
 }

@@ -44,11 +44,11 @@ pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
         label(&mut scenario, &slice, release);
     }
     words(&mut scenario, &bench.failure, &bench.reason, release);
-    let mut scenario = written_down(&scenario, release, bench.crew);
-    let verdicts = verdicts(&scenario, release, bench.crew);
+    let mut scenario = written_down(&scenario, release, bench.executor);
+    let verdicts = verdicts(&scenario, release, bench.executor);
     scenario.verdicts = Table(verdicts);
     let of_seeds = if bench.stopped { FEW_SEEDS } else { SEEDS };
-    let seeds = count_reproducing_seeds(&mut scenario, release, of_seeds, bench.crew);
+    let seeds = count_reproducing_seeds(&mut scenario, release, of_seeds, bench.executor);
     if seeds < of_seeds {
         let (seed, last) = (scenario.seed.unwrap_or(0), of_seeds - 1);
         let own = if seed <= last { "including" } else { "and with" };
@@ -74,10 +74,7 @@ fn with_short_record_names(plan: &Scenario) -> Scenario {
     fn collect(steps: &[Step], names: &mut Vec<String>) {
         for step in steps {
             match step {
-                Step::Produce(produce) => {
-                    names.extend(produce.value.iter().cloned());
-                    names.extend(produce.values.iter().flatten().cloned());
-                }
+                Step::Produce(produce) => names.extend(produce.named().cloned()),
                 Step::When(when) => collect(&when.steps, names),
                 _ => {}
             }
@@ -248,17 +245,17 @@ fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> 
 pub(super) fn outcomes<C: Executor>(
     scenario: &Scenario,
     releases: &[Release],
-    crew: &C,
+    executor: &C,
 ) -> Vec<Option<Verdict>> {
     let seed = scenario.seed.unwrap_or(0);
-    crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
+    executor.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
 /// Returns the expected results to list in a scenario's `verdicts` section. They cover the failing release, the newest
 /// release, and each pair of consecutive releases whose results differ.
-fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
+fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, executor: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
-    let outcomes = outcomes(scenario, &all, crew);
+    let outcomes = outcomes(scenario, &all, executor);
     let known: Vec<(Release, Verdict)> =
         all.into_iter().zip(outcomes).filter_map(|(release, outcome)| Some((release, outcome?))).collect();
     let mut told = Vec::new();
@@ -283,14 +280,14 @@ fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,
     of_seeds: u64,
-    crew: &C,
+    executor: &C,
 ) -> u64 {
     let eras: Vec<Release> =
         scenario.verdicts.names().filter_map(|name| Era::parse(name).ok().map(|era| era.release)).collect();
     let held = &*scenario;
     let count = |release: Release, verdict: &Verdict| {
         let ready = ready(held, release);
-        let as_demanded = crew.all(of_seeds as usize, &|seed| {
+        let as_demanded = executor.all(of_seeds as usize, &|seed| {
             let Some(ready) = &ready else { return false };
             let era = ready.asked.as_ref().expect("the scenario was validated for a release");
             run(ready, era, seed as u64, false)

@@ -4,7 +4,7 @@
 use super::Executor;
 use super::bench::Bench;
 use crate::scenarios::file::Scenario;
-use crate::scenarios::step::{AddedStep, Machines, Messages, RunUntil, Step, SurvivesWord, When};
+use crate::scenarios::step::{Machines, Messages, RunUntil, Step, SurvivesWord, When};
 
 /// Removes the steps at the end of a scenario that are not needed for its failure. A binary search finds how many steps
 /// must be kept. Each attempt resumes from a snapshot of the simulation, so the steps before the snapshot are not run
@@ -118,7 +118,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
                 plain.within = None;
                 replaced(index, vec![Step::RunUntil(plain)]);
             }
-            _ => plainer_added(step).into_iter().for_each(|plain| replaced(index, vec![plain])),
+            _ => plainer_capacity(step).into_iter().for_each(|plain| replaced(index, vec![plain])),
         }
     }
     candidates.extend(awaited(plan));
@@ -148,10 +148,10 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
 
 /// Returns simpler forms of a scenario step: a `machines` step with one hardware parameter omitted, or a throttled
 /// reassignment without its throttle. Returns nothing for any other step.
-fn plainer_added(step: &Step) -> Vec<Step> {
-    match step.added() {
-        Some(AddedStep::Throttle(throttle)) => Vec::from_iter(throttle.reassign.map(Step::Reassign)),
-        Some(AddedStep::Machines(machines)) => {
+fn plainer_capacity(step: &Step) -> Vec<Step> {
+    match step.bare() {
+        Step::Throttle(throttle) => Vec::from_iter(throttle.reassign.clone().map(Step::Reassign)),
+        Step::Machines(machines) => {
             let omissions: [fn(&mut Machines); 12] = [
                 |plain| *plain.costs = Default::default(),
                 |plain| plain.cores = None,
@@ -169,7 +169,7 @@ fn plainer_added(step: &Step) -> Vec<Step> {
             let without = |omit: fn(&mut Machines)| {
                 let mut plain = machines.clone();
                 omit(&mut plain);
-                (plain != machines).then(|| AddedStep::Machines(plain).into())
+                (plain != *machines).then_some(Step::Machines(plain))
             };
             omissions.into_iter().filter_map(without).collect()
         }

@@ -47,7 +47,7 @@ pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     let path = Path::default().key("steps");
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
-        if bench.unmet_when_mended().contains(&path.index(index).to_string()) {
+        if bench.unmet_when_fixed().contains(&path.index(index).to_string()) {
             let moment =
                 |step| bench.forks().iter().find(|fork| fork.step == step).map(|fork| fork.world.now());
             let took = moment(index).zip(moment(index + 1)).map(|(from, until)| Span(until.since(from)));
@@ -134,7 +134,7 @@ pub fn best<C: Executor>(
     for some in candidates.chunks(AT_ONCE) {
         let held = &*bench;
         let score = |index: usize| held.try_one(&some[index]).map(|tried| held.score(&tried, ROBUST));
-        scores.extend(bench.crew.all(some.len(), &score));
+        scores.extend(bench.executor.all(some.len(), &score));
         bench.count(pass, some.len() as u64);
         if bench.stopped {
             return false;

@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// A scenario, a release and a seed: everything needed to repeat a run.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Case {
+pub(crate) struct Case {
     /// The scenario to run.
     pub plan: Scenario,
     /// The Kafka release to simulate.

@@ -103,7 +103,7 @@ pub(crate) fn causes_within(
             }
             continue;
         };
-        let fixed = cure.given_to(&base).expect("the fix has already been applied to this test case");
+        let fixed = cure.applied_to(&base).expect("the fix has already been applied to this test case");
         let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
         // Find the failures that still occur with the fix. Even the fixed failure can be among them, because a
         // different bug may violate the same property much later.

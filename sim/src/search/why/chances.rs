@@ -49,7 +49,7 @@ pub fn chances<C: Executor>(
     failure: &Failure,
     budget: Budget,
     (moments, futures): (u64, u32),
-    crew: &C,
+    executor: &C,
 ) -> Result<Vec<Chance>, Problem> {
     let ready = case.ready()?;
     let first = go(
@@ -79,7 +79,7 @@ pub fn chances<C: Executor>(
         };
         failure.is_in(&go(&ready, era_of(&ready), case.seed, going).result)
     };
-    let failed = crew.all(forks.len() * futures as usize, &fails);
+    let failed = executor.all(forks.len() * futures as usize, &fails);
     let count = |of: &[bool]| of.iter().filter(|failed| **failed).count() as u32;
     let chance = |(fork, of): (&Fork, &[bool])| Chance {
         at: fork.world.now(),

@@ -150,7 +150,7 @@ impl Search<'_> {
         let is_direct_effect = cure.rules.is_empty()
             && cure.release.is_none()
             && matches!(cure.known[..], [known] if known.evidence.explains(self.left[0]));
-        let fixed = cure.given_to(self.base)?;
+        let fixed = cure.applied_to(self.base)?;
         let common = self.common_schedule(&fixed);
         let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
         let earlier = common.partition_point(|(at, _)| *at + LEAD <= same_until);

@@ -90,10 +90,10 @@ impl FixingChanges {
 
     /// Returns the test case with this fix applied. Returns `None` if the fix prevents a known Kafka bug that cannot
     /// occur in this test case.
-    pub fn given_to(&self, case: &Case) -> Option<Case> {
+    pub(crate) fn applied_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
-            case = known.without(&case)?;
+            case = known.prevented_in(&case)?;
         }
         match self.release {
             Some(release) => case = case.in_release(release),

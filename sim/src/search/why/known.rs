@@ -450,7 +450,7 @@ impl Known {
     }
 
     /// Returns a copy of the test case, changed to prevent this Kafka bug. Returns `None` if the bug does not apply.
-    pub fn without(&self, case: &Case) -> Option<Case> {
+    pub(crate) fn prevented_in(&self, case: &Case) -> Option<Case> {
         let is_elsewhere = self.end == End::KRaft && has_quorum(case);
         if is_elsewhere { None } else { (self.without)(case) }
     }

@@ -33,12 +33,6 @@ pub fn unless_fixed(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) ->
     Some(causes(case, fails_by, judge))
 }
 
-/// A deprecated name for the function `unless_fixed`, which finds the causes of a test run's failures.
-#[deprecated(note = "this function was renamed: call `unless_fixed` instead")]
-pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
-    unless_fixed(case, fails_by, judge)
-}
-
 /// Returns whether a test case runs to its end without any of the failures in `fails_by`.
 fn holds(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> bool {
     let mut known = 0;

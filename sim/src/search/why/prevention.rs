@@ -64,6 +64,7 @@ fn is_controller(role: &Role) -> bool {
     match role {
         Role::Controller => true,
         Role::Node(name) => name.starts_with("controller-"),
+        Role::List(entries) => entries.iter().any(is_controller),
         _ => false,
     }
 }

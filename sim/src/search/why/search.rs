@@ -219,13 +219,13 @@ impl<'a> Search<'a> {
     /// Reruns the failing scenario with a candidate fix (`cure`), such as a behaviour change of a later Kafka release.
     /// Returns whether the failure is gone.
     fn holds(&self, cure: &FixingChanges) -> bool {
-        cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
+        cure.applied_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
     /// Returns whether the candidate fix `cure` prevents the failure with every seed that is known to fail. That
     /// includes the original seed.
     fn holds_from_other_seeds(&self, cure: &FixingChanges) -> bool {
-        let Some(case) = cure.given_to(self.base) else { return false };
+        let Some(case) = cure.applied_to(self.base) else { return false };
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
@@ -248,11 +248,11 @@ impl<'a> Search<'a> {
             return support.clone();
         }
         let all_fixes = || {
-            let fixed = cure.given_to(self.base)?;
+            let fixed = cure.applied_to(self.base)?;
             let mut rules = up_to_date(&fixed, &later(&fixed));
             rules.retain(|change| Scope::Everything.depends_on(change.subject()));
-            let fixed = FixingChanges::rules(&rules).given_to(&fixed)?;
-            Some(KNOWN.iter().fold(fixed, |fixed, known| known.without(&fixed).unwrap_or(fixed)))
+            let fixed = FixingChanges::rules(&rules).applied_to(&fixed)?;
+            Some(KNOWN.iter().fold(fixed, |fixed, known| known.prevented_in(&fixed).unwrap_or(fixed)))
         };
         let support = self.test(cure, &all_fixes);
         self.tested.borrow_mut().push((cure.clone(), support.clone()));
@@ -283,7 +283,8 @@ impl<'a> Search<'a> {
         let scope = Scope::of(self.left[0]);
         let mut changes = later(self.base);
         changes.retain(|change| scope.depends_on(change.subject()));
-        let applies = |known: &&Known| scope.depends_on(known.subject) && known.without(self.base).is_some();
+        let applies =
+            |known: &&Known| scope.depends_on(known.subject) && known.prevented_in(self.base).is_some();
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
         let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
         self.by_kip_447(&changes)
@@ -473,7 +474,7 @@ impl<'a> Search<'a> {
     /// the one whose run is the last to diverge from the failing run.
     fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
-            |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+            |cure: &FixingChanges| cure.applied_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
         cures.sort_by_cached_key(|cure| Reverse(unchanged(cure)));
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
@@ -515,7 +516,7 @@ impl<'a> Search<'a> {
     /// with a list of the changes without which the failure comes back.
     fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
         let values = Rules::of(cure.release.expect("this fix consists of a later Kafka release")).values();
-        let fixed = cure.given_to(self.base).expect("the fix has already been applied to this test case");
+        let fixed = cure.applied_to(self.base).expect("the fix has already been applied to this test case");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)

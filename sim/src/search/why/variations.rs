@@ -34,19 +34,19 @@ pub struct Spared {
 }
 
 /// Reruns the test case once for each behaviour that a later Kafka release changes, with only that change applied.
-pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
+pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, executor: &C) -> Vec<Ruled> {
     let changes = later(case);
-    let breaks =
-        crew.all(changes.len(), &|index| case.with(&[changes[index].as_override()]).fails(failure, budget));
+    let breaks = executor
+        .all(changes.len(), &|index| case.with(&[changes[index].as_override()]).fails(failure, budget));
     changes.into_iter().zip(breaks).map(|(change, breaks)| Ruled { change, breaks }).collect()
 }
 
 /// Reruns the test case once for each step, with that step removed. Steps that only let time pass are never removed.
-pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
+pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, executor: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
     let breaks =
-        crew.all(left_out.len(), &|place| without_step(case, left_out[place].0).fails(failure, budget));
+        executor.all(left_out.len(), &|place| without_step(case, left_out[place].0).fails(failure, budget));
     let spared = left_out.into_iter().zip(breaks);
     spared.map(|((index, step), breaks)| Spared { index: *index, step: (*step).clone(), breaks }).collect()
 }
@@ -68,10 +68,7 @@ fn without_step(case: &Case, index: usize) -> Case {
 fn named(step: &Step) -> Vec<&str> {
     let mut names: Vec<&str> = Vec::new();
     match step {
-        Step::Produce(produce) => {
-            names.extend(produce.value.as_deref());
-            names.extend(produce.values.iter().flatten().map(String::as_str));
-        }
+        Step::Produce(produce) => names.extend(produce.named().map(String::as_str)),
         Step::Hold(messages) | Step::Drop(messages) => names.extend(messages.name.as_deref()),
         Step::Delay(delay) => names.extend(delay.name.as_deref()),
         Step::CreateTopic(create) => names.push(&create.topic),

@@ -19,7 +19,8 @@ pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {
 
 /// Returns what `trial view` shows of a session that was replayed with [`World::keep_moments`].
 pub(crate) fn view_model(snapshot: &Snapshot) -> ViewModel<'_> {
-    let (mut model, verdict) = (ViewModel::of_run(&snapshot.ready, &snapshot.result), Verdict::of(snapshot));
+    let (mut model, verdict) =
+        (ViewModel::from_run(&snapshot.ready, &snapshot.result), Verdict::of(snapshot));
     if let Some(end) = &mut model.end {
         let lines = verdict.lines();
         (end.verdict, end.in_full, end.is_broken) = (lines.join("\n"), lines.join("; "), !verdict.is_ok());

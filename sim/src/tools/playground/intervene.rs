@@ -20,10 +20,10 @@ const AFTERWARDS: Micros = Micros(30_000_000);
 
 /// Returns the text of a scenario that runs like the subject's until `at`, and then executes `step`, if there is one.
 pub(super) fn intervene(subject: &Subject, at: Time, step: Option<Step>) -> Result<String, Problem> {
-    let era = first_era(&subject.read()?).to_string();
+    let era = first_era(&subject.validated()?).to_string();
     let subject = Subject { era: era.clone(), ..subject.clone() };
-    let ready = subject.read()?;
-    let seed = subject.seed_of(&ready)?;
+    let ready = subject.validated()?;
+    let seed = subject.seed_for(&ready)?;
     let mut steps = steps_until(&ready, seed, at)?;
     steps.extend(step);
     wait(&mut steps, AFTERWARDS);
@@ -46,9 +46,9 @@ pub(super) fn intervene(subject: &Subject, at: Time, step: Option<Step>) -> Resu
         told: None,
         trace: None,
         not_since: Table::default(),
-        ..plain.read()?.scenario().clone()
+        ..plain.validated()?.scenario().clone()
     };
-    let changed = Subject { text: write(&scenario), ..plain }.read()?;
+    let changed = Subject { text: write(&scenario), ..plain }.validated()?;
     scenario.verdicts.0[0].1 = run(&changed, first_era(&changed), seed, false)?.verdict;
     Ok(write(&scenario))
 }

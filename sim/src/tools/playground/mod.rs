@@ -14,10 +14,11 @@ pub use subject::Subject;
 
 use crate::observers::trace::Zoom;
 use crate::scenarios::builtin;
-use crate::scenarios::course::{demanded, matrix_json};
 use crate::scenarios::eras::can_run;
 use crate::scenarios::file::schema;
 use crate::scenarios::find::Story;
+use crate::scenarios::matrix::demanded;
+use crate::scenarios::matrix_data::matrix_json;
 use crate::scenarios::parse::read_text;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::report;
@@ -95,18 +96,18 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             Ok(text.into())
         }
         Question::Check { subject } => {
-            let ready = subject.read()?;
+            let ready = subject.validated()?;
             Ok(json!({
                 "title": ready.scenario().title,
                 "era": first_era(&ready).to_string(),
-                "seed": subject.seed_of(&ready)?.to_string(),
+                "seed": subject.seed_for(&ready)?.to_string(),
                 "unused": ready.unused,
                 "warnings": ready.warnings(),
             }))
         }
         Question::Run { subject } => {
-            let (ready, beside) = subject.side_by_side()?;
-            let seed = subject.seed_of(&ready)?;
+            let (ready, beside) = subject.both_sides()?;
+            let seed = subject.seed_for(&ready)?;
             let mut first = run_with_trace(&ready, seed)?;
             if let Some(ready) = beside {
                 // The user asked to compare two runs of the scenario. Report the first run's result before starting the
@@ -122,8 +123,8 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             intervene::intervene(&subject, Time(at_us), step.map(|step| *step)).map(Value::from)
         }
         Question::Releases { subject } => {
-            let ready = Subject { era: String::new(), ..subject.clone() }.read()?;
-            let seed = subject.seed_of(&ready)?;
+            let ready = Subject { era: String::new(), ..subject.clone() }.validated()?;
+            let seed = subject.seed_for(&ready)?;
             let mut eras: Vec<&Era> = ready.eras.iter().collect();
             eras.sort_by_key(|era| era.release);
             for era in eras {
@@ -135,7 +136,7 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             Ok(Value::Null)
         }
         Question::Seeds { subject, from, count } => {
-            let ready = subject.read()?;
+            let ready = subject.validated()?;
             for seed in from..from.saturating_add(count) {
                 let result = run(&ready, first_era(&ready), seed, false)?;
                 if !tell(&came(&ready, &result)) {
@@ -158,7 +159,7 @@ fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
     Ok(json!({
         "came": came(ready, &result),
         "story": report::story(ready, &result, Zoom::Story, false),
-        "trace": trace::trace(&ViewModel::of_run(ready, &result)),
+        "trace": trace::trace(&ViewModel::from_run(ready, &result)),
     }))
 }
 

@@ -26,7 +26,7 @@ pub fn explore(
     seeds: Range<u64>,
     tell: Tell<'_>,
 ) -> Result<Value, Problem> {
-    let era = first_era(&subject.read()?).release;
+    let era = first_era(&subject.validated()?).release;
     let question = Question::read(&era.to_string(), &subject.overrides()?, profile, &[])?;
     let cluster =
         Own::of_for(parse(subject.source())?, &subject.name, &question.era, question.any_profile())?;
@@ -54,8 +54,8 @@ pub fn explore(
 /// Reduces a failing scenario to the smallest one that fails in the same way and for the same reason, like `trial
 /// shrink`. Reports progress through the callback `tell`.
 pub fn shrunk(subject: &Subject, tell: Tell<'_>) -> Result<Value, Problem> {
-    let ready = subject.read()?;
-    let mut case = Case::of(ready.scenario(), first_era(&ready), subject.seed_of(&ready)?);
+    let ready = subject.validated()?;
+    let mut case = Case::of(ready.scenario(), first_era(&ready), subject.seed_for(&ready)?);
     case.rules = subject.overrides()?;
     let mut go_on = |progress: &crate::search::shrink::Progress| {
         tell(&json!({ "pass": progress.pass, "tries": progress.tries, "steps": progress.steps }))

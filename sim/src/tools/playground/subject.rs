@@ -41,18 +41,18 @@ impl Subject {
     ///
     /// # Errors
     /// The first problem in the scenario or the options.
-    pub fn read(&self) -> Result<ValidScenario, Problem> {
+    pub(crate) fn validated(&self) -> Result<ValidScenario, Problem> {
         read_text(self.source(), self.asked()?.as_ref(), &self.overrides()?, &self.given()?)
     }
 
-    /// Parses and validates the scenario from the playground's editor, like [`Subject::read`].
+    /// Parses and validates the scenario from the playground's editor, like [`Subject::validated`].
     ///
     /// If the user asked to compare two runs, also returns the scenario for the second run. That scenario differs in
     /// one setting or in the Kafka release.
     ///
     /// # Errors
     /// The first problem in the scenario or the options.
-    pub fn side_by_side(&self) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
+    pub(crate) fn both_sides(&self) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
         let beside = Some(self.beside.trim()).filter(|beside| !beside.is_empty());
         let parsed = to_run(self.source())?;
         side_by_side(parsed, self.asked()?.as_ref(), &self.overrides()?, &self.given()?, beside)
@@ -94,7 +94,7 @@ impl Subject {
     ///
     /// # Errors
     /// If the selected seed is not a number.
-    pub fn seed_of(&self, ready: &ValidScenario) -> Result<u64, Problem> {
+    pub(crate) fn seed_for(&self, ready: &ValidScenario) -> Result<u64, Problem> {
         let asked = (!self.seed.is_empty()).then(|| read_seed(&self.seed)).transpose()?;
         Ok(seed_of(ready, asked))
     }

@@ -106,7 +106,7 @@ impl<'a> ViewModel<'a> {
     ///
     /// # Panics
     /// If the run did not record its timeline (`World::keep_moments`).
-    pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
+    pub(crate) fn from_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
         let moments = kept(&result.world);
         let (story, places) =
             story::lines(&result.world.recorder, &result.world.nodes, moments, &result.violations);

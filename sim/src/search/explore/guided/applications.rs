@@ -3,7 +3,7 @@
 use super::actions::{Steps, at_once, duration};
 use super::root::FIRST_CONSUMER;
 use super::run::Run;
-use crate::scenarios::step::{Consume, Produce, StartWord, Step, Subscribe};
+use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step, Subscribe};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
 use crate::search::explore::draw::Draw;
 use crate::search::explore::log;
@@ -43,7 +43,7 @@ impl Run<'_> {
             1 => {
                 (step.values, step.every) = (Some(batch(&value)), Some(Span(millis(draw.of(2, &[20, 150])))))
             }
-            _ => step.value = Some(value),
+            _ => step.value = Some(RecordValue::Text(value)),
         }
         let (cluster, of) = (&self.root.ready.scenario().cluster, self.root.shape.partitions[partition].0);
         let spec = cluster.topics.get(of.topic.name());
@@ -67,7 +67,7 @@ impl Run<'_> {
             to: Destination(shape.partitions[partition].0),
             by: Some(name.clone()),
             key: None,
-            value: Some(self.new_name()),
+            value: Some(RecordValue::Text(self.new_name())),
             ..produce(shape, 0, partition)
         });
         // An application aborts after a commit that has thrown. After a successful commit, the abort has no effect.

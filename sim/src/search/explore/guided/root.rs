@@ -5,7 +5,7 @@
 
 use super::Part;
 use crate::scenarios::cluster::{Cluster, Controllers, Network};
-use crate::scenarios::step::{AddedStep, Produce, Step};
+use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Jump, Setting};
 use crate::search::explore::draw::{Draw, Draws};
@@ -223,10 +223,11 @@ fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
             spec.settings.replace(RESET, "latest");
         }
     }
-    let record = |to| Produce { value: Some(format!("first{to}")), ..produce(shape, 0, to) };
+    let record =
+        |to| Produce { value: Some(RecordValue::Text(format!("first{to}"))), ..produce(shape, 0, to) };
     let writes = (0..shape.partitions.len()).map(|to| (has_joined, Step::Produce(record(to))));
-    let age = AddedStep::Age(Jump { millis: 2 * RETENTION_MINUTES * 60_000 });
-    writes.chain([(has_committed, age.into())]).collect()
+    let age = Step::Age(Jump { millis: 2 * RETENTION_MINUTES * 60_000 });
+    writes.chain([(has_committed, age)]).collect()
 }
 
 fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {

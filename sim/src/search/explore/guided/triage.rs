@@ -76,7 +76,9 @@ impl Triage {
         let original = case(question, candidate);
         let fixed = self.causes.iter().fold(original.clone(), |case, cause| match cause {
             Cause::Rule(change) => case.with(&[change.as_override()]),
-            Cause::Known(name) => Known::named(name).and_then(|known| known.without(&case)).unwrap_or(case),
+            Cause::Known(name) => {
+                Known::named(name).and_then(|known| known.prevented_in(&case)).unwrap_or(case)
+            }
             Cause::Release(_) => case,
         });
         let fails =

@@ -9,7 +9,7 @@
 use super::{Part, machines};
 use crate::engine::load::MachineSpec;
 use crate::scenarios::cluster::Cluster;
-use crate::scenarios::step::{AddedStep, Produce, SetBroker, SetQuota, SetTopic, Step, Throttle};
+use crate::scenarios::step::{Produce, SetBroker, SetQuota, SetTopic, Step, Throttle};
 use crate::scenarios::words::Bandwidth;
 use crate::scenarios::words::{Many, Partition, Role, Setting, Span, Table};
 use crate::search::explore::draw::{Draw, Draws};
@@ -163,7 +163,7 @@ impl Drawing<'_> {
         let client_id = draw.one_in(8, 2).then(|| id.unwrap_or(&client).to_owned());
         let step = |value| -> Step {
             let (client_id, settings) = (client_id.clone(), change(quota.name(), value));
-            AddedStep::SetQuota(SetQuota { client_id, settings }).into()
+            Step::SetQuota(SetQuota { client_id, settings })
         };
         self.operate(Micros::ZERO, of, step(Some(value)));
         if draw.one_in(11, 2) {
@@ -176,13 +176,12 @@ impl Drawing<'_> {
     /// reassignment, or does nothing. Returns a step that ends the throttle even if the reassignment is in progress or
     /// a broker is down.
     fn throttled_reassignment(&mut self, of: TopicPartition, target: Vec<i32>, lasts: Micros) -> Step {
-        let throttle =
-            |rate, reassign| AddedStep::Throttle(Throttle { rate: Bandwidth(rate), reassign }).into();
+        let throttle = |rate, reassign| Step::Throttle(Throttle { rate: Bandwidth(rate), reassign });
         let reassign = Some(Table(vec![(of.to_string(), target)]));
         self.operate(Micros::ZERO, of, throttle(self.draw.of(7, &[100, 1_000, 10_000]), reassign));
         match self.draw.up_to(8, 2) {
             0 => self.operate(lasts, of, throttle(100_000, None)),
-            1 => self.operate(lasts, of, AddedStep::VerifyReassignment(Many(vec![Partition(of)])).into()),
+            1 => self.operate(lasts, of, Step::VerifyReassignment(Many(vec![Partition(of)]))),
             _ => {}
         }
         let lists = ThrottleSide::ALL.map(|side| (side.replicas_setting().to_owned(), None));

@@ -4,7 +4,7 @@
 //! and the highest CPU costs are chosen so that such operations end long before the liveness properties are checked.
 
 use crate::engine::load::MachineSpec;
-use crate::scenarios::step::{AddedStep, Machines, Step};
+use crate::scenarios::step::{Machines, Step};
 use crate::scenarios::words::{Bandwidth, ByteSize, CpuTime, Many, Role, Span};
 use crate::search::explore::draw::Draw;
 use crate::search::explore::profile::FaultKind;
@@ -79,7 +79,7 @@ pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
     costs.other_handler.request = Some(CpuTime(wanted.other_handler.request));
     costs.connection = Some(CpuTime(wanted.connection));
     costs.partition_change = Some(CpuTime(wanted.partition_change));
-    AddedStep::Machines(step).into()
+    Step::Machines(step)
 }
 
 /// Returns the steps that restore the default hardware of all brokers, and wait for the operations that began on slower

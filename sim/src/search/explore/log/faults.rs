@@ -9,11 +9,11 @@
 
 use super::settings::{LOG_DIRS, POLICIES, cleanup_settings, has_log_dirs};
 use super::{Part, is_compacted};
-use crate::scenarios::condition::{AddedCondition, Condition, SegmentsAre};
+use crate::scenarios::condition::{Condition, SegmentsAre};
 use crate::scenarios::groups::Process;
 use crate::scenarios::step::{
-    AddedStep, Cut, DeleteRecords, Link, LogDirFault, LogDirStep, MoveReplica, PowerOff, SetTopic, Step,
-    SurvivesWord, When,
+    Cut, DeleteRecords, Link, LogDirFault, LogDirStep, MoveReplica, PowerOff, SetTopic, Step, SurvivesWord,
+    When,
 };
 use crate::scenarios::words::{Jump, Many, Partition, Role, Span, Table};
 use crate::search::explore::budget::Budget;
@@ -86,7 +86,7 @@ pub(super) fn add(
             }
             LogFault::Age => {
                 let minutes = draw.of(5, &[1, 2, 120, 8 * 24 * 60]);
-                fault.now(AddedStep::Age(Jump { millis: minutes * 60_000 }).into());
+                fault.now(Step::Age(Jump { millis: minutes * 60_000 }));
                 FaultKind::StepClock
             }
             LogFault::DeleteRecords => {
@@ -109,7 +109,7 @@ pub(super) fn add(
                 let (at, to) = (Role::Node(broker(replica)), draw.of(5, &LOG_DIRS).to_owned());
                 let throttle = draw.of(6, &[None, None, Some(2_000)]);
                 let step = MoveReplica { of: Partition(of), at, to, throttle, refused: None };
-                fault.operate(Micros::ZERO, of, AddedStep::MoveReplica(step).into());
+                fault.operate(Micros::ZERO, of, Step::MoveReplica(step));
                 FaultKind::Reassign
             }
             LogFault::DirectoryFails => {
@@ -126,7 +126,7 @@ pub(super) fn add(
 /// Returns a conditional (`when`) scenario step. It waits at most [`CLEANER_WAIT`] for a replica's segment count to
 /// satisfy the condition `are`, and then runs `steps`.
 fn when_segments(are: SegmentsAre, after: Option<Span>, steps: Vec<Step>) -> Step {
-    let condition = Condition::from(AddedCondition::Segments(are));
+    let condition = Condition::Segments(are);
     Step::When(When { condition, within: Some(Span(CLEANER_WAIT)), after, steps })
 }
 
@@ -202,9 +202,7 @@ impl Drawing<'_> {
     /// use a failed directory again until then.
     fn directory_fails(&mut self, id: u32, lasts: Micros) -> FaultKind {
         let (node, dir) = (Role::Node(broker(id)), self.draw.of(5, &LOG_DIRS));
-        let step = |fault| {
-            AddedStep::LogDir(LogDirStep { at: node.clone(), dir: Some(dir.to_owned()), fault }).into()
-        };
+        let step = |fault| Step::LogDir(LogDirStep { at: node.clone(), dir: Some(dir.to_owned()), fault });
         self.now(step(self.draw.of(6, &[LogDirFault::Broken, LogDirFault::Full])));
         self.later(lasts, step(LogDirFault::Repaired));
         self.later(lasts, Step::Kill(node.clone()));

@@ -6,7 +6,7 @@
 
 use super::{Part, is_compacted};
 use crate::scenarios::step::{
-    AddedStep, Consume, KeyDistribution, Keys, Percent, Produce, RecordTimestamp, Records, StartWord, Step,
+    Consume, KeyDistribution, Keys, Percent, Produce, RecordTimestamp, RecordValue, Records, StartWord, Step,
 };
 use crate::scenarios::words::{Destination, Jump, Many, Partition, Span};
 use crate::search::explore::draw::{Draw, Draws};
@@ -25,8 +25,7 @@ const VALUE_BYTES: u32 = 20;
 
 pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) {
     let styles = styles(Part::Plan.draw(draws, 1), plan);
-    plan.planned
-        .splice(0..0, styles.into_iter().map(|style| (Micros::ZERO, AddedStep::Records(style).into())));
+    plan.planned.splice(0..0, styles.into_iter().map(|style| (Micros::ZERO, Step::Records(style))));
     for (index, (partition, _)) in plan.shape.partitions.clone().into_iter().enumerate() {
         let draw = Part::Records.draw(draws, index);
         let by_any = produce(&plan.shape, draw.up_to(0, 7) as usize, index);
@@ -74,9 +73,9 @@ fn styles(draw: Draw, plan: &Plan<'_>) -> Vec<Records> {
 fn write_and_delete(draw: Draw, record: Produce, plan: &mut Plan<'_>) {
     let key = record.key.clone().unwrap_or_default();
     let values = [
-        Some(format!("{key}a")),
-        draw.one_in(0, 3).then(|| format!("{key}b")),
-        draw.in_ten(1, 7).then(|| Produce::NULL.to_owned()),
+        Some(RecordValue::Text(format!("{key}a"))),
+        draw.one_in(0, 3).then(|| RecordValue::Text(format!("{key}b"))),
+        draw.in_ten(1, 7).then_some(RecordValue::Tombstone),
     ];
     let mut at = 0;
     for (index, value) in values.into_iter().flatten().enumerate() {
