@@ -10,8 +10,9 @@
 //! Other tests change one value in a recording, and check that the replay reports a difference in the changed step.
 
 mod json_files;
+mod timed;
 
-use libtest_mimic::{Arguments, Failed, Trial};
+use libtest_mimic::Failed;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,6 +20,11 @@ use trial::recording::compare::{Comparison, compare, compare_within};
 use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
+
+/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+#[cfg(feature = "cli")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The directory of the test snapshots that list forced races.
 ///
@@ -42,18 +48,18 @@ fn main() -> std::process::ExitCode {
             .with_extension("");
         let name = name.display().to_string();
         let (again, shown) = (file.clone(), name.clone());
-        tests.push(Trial::test(name.clone(), move || equal(&file, is_ours.then_some(&shown))));
+        tests.push(timed::test(name.clone(), move || equal(&file, is_ours.then_some(&shown))));
         if is_ours {
-            tests.push(Trial::test(format!("{name}::changed"), move || changed(&again)));
+            tests.push(timed::test(format!("{name}::changed"), move || changed(&again)));
         }
     }
     if is_ours {
-        tests.push(Trial::test("bad input", bad_input));
-        tests.push(Trial::test("voters that change", voters_that_change));
-        tests.push(Trial::test("fields that are compared", fields_that_are_compared));
-        tests.push(Trial::test("late checkpoint", late_checkpoint));
+        tests.push(timed::test("bad input", bad_input));
+        tests.push(timed::test("voters that change", voters_that_change));
+        tests.push(timed::test("fields that are compared", fields_that_are_compared));
+        tests.push(timed::test("late checkpoint", late_checkpoint));
     }
-    libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
+    timed::run(tests)
 }
 
 /// Checks that the simulated cluster matches the recording of a real cluster. If a race can end either way, the test

@@ -4,15 +4,20 @@
 //! - `truncation/high-watermark::eras` runs the scenario in all its releases with seed 0, which has no jitter. These
 //!   runs produce the snapshots (timeline, outcome per release), and are checked against the bug catalogue.
 //! - `truncation/high-watermark::0.10.2.2` runs the scenario in one release with another seed, which must give the
-//!   same outcome. In this run every checker is compared with a full recomputation of its state.
+//!   same outcome. In the scenario's oldest and newest release, every checker is compared with a full recomputation of
+//!   its state.
 //!
 //! - `TRIAL_SEED=7`, `TRIAL_SEEDS=0..100`, or madsim's `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` select other seeds.
+//! - `TRIAL_FULL=1` recomputes the checkers in every release, and checks every table against the bug catalogue.
 //! - `TRIAL_BLESS=1` writes the snapshots. Read their diff, and commit only changes that you can explain.
 
 mod json_files;
 mod pages;
+mod size;
+mod timed;
 
-use libtest_mimic::{Arguments, Failed, Trial};
+use kafka::era::RELEASES;
+use libtest_mimic::Failed;
 use similar::TextDiff;
 use std::fmt::Write;
 use std::ops::RangeInclusive;
@@ -31,6 +36,11 @@ use trial::scenario::what_if;
 use trial::trace::Zoom;
 use trial::world::World;
 
+/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+#[cfg(feature = "cli")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The seeds that are run in addition to seed 0, unless an environment variable such as `TRIAL_SEEDS` selects others.
 const SEEDS: RangeInclusive<u64> = 1..=1;
 
@@ -42,31 +52,40 @@ fn main() -> std::process::ExitCode {
     let seeds = seeds().expect("the environment names valid seeds");
     let files = json_files::below(Path::new("scenarios"));
     assert!(!files.is_empty(), "no scenario files were found");
-    let mut tests = Vec::new();
+    let filter = timed::arguments().filter;
+    let mut tests = vec![timed::test("course", course)];
     for file in files {
         let name = file
             .strip_prefix("scenarios")
             .expect("the path is under the searched directory")
             .with_extension("");
         let name = name.display().to_string();
+        if filter.as_ref().is_some_and(|filter| !may_select(filter, &name)) {
+            continue;
+        }
         match parse::read(&file, None, &[]) {
             Err(problem) => {
                 let said = problem.render(false);
-                tests.push(Trial::test(name, move || Err(Failed::from(said))));
+                tests.push(timed::test(name, move || Err(Failed::from(said))));
             }
             Ok(ready) => {
                 let ready = Arc::new(ready);
                 for index in 0..ready.eras.len() {
                     let (ready, seeds) = (ready.clone(), seeds.clone());
                     let test = format!("{name}::{}", ready.eras[index].release);
-                    tests.push(Trial::test(test, move || one_era(&ready, index, seeds)));
+                    tests.push(timed::test(test, move || one_era(&ready, index, seeds)));
                 }
-                tests.push(Trial::test(format!("{name}::eras"), move || table(&ready, &name)));
+                tests.push(timed::test(format!("{name}::eras"), move || table(&ready, &name)));
             }
         }
     }
-    tests.push(Trial::test("course", course));
-    libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
+    timed::run(tests)
+}
+
+/// Returns whether a filter can select a test of the scenario `name`. If not, the scenario need not be read.
+fn may_select(filter: &str, name: &str) -> bool {
+    let mut endings = RELEASES.iter().map(ToString::to_string).chain(["eras".to_owned()]);
+    endings.any(|ending| format!("{name}::{ending}").contains(filter))
 }
 
 /// Returns the seeds that an environment variable such as `TRIAL_SEEDS` selects, or else the default seeds.
@@ -105,7 +124,11 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
 /// Returns whether this run should verify the property checkers by recomputing their state from scratch. Recomputing is
 /// slow, so the longest scenarios do it only in their first Kafka release (`index` 0).
 fn can_be_recomputed(ready: &Ready, index: usize) -> bool {
-    index == 0 || !json_files::is_long(Path::new(&ready.parsed.source.name))
+    if json_files::is_long(Path::new(&ready.parsed.source.name)) {
+        return index == 0;
+    }
+    let releases = || ready.eras.iter().map(|era| era.release);
+    size::is_full() || [releases().min(), releases().max()].contains(&Some(ready.eras[index].release))
 }
 
 /// Fails unless the run has the result that its scenario file expects (`verdicts`).
@@ -182,9 +205,24 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
         }
         results.push(result);
     }
-    // If the scenario's outcome differs between two consecutive Kafka releases, check that a modelled change in Kafka's
-    // behaviour explains the difference. `MORE_THAN_RULES` lists the exceptions.
-    for (earlier, later, deciding) in decisive::differences(ready, &results) {
+    let mut text = era_table(ready, &results);
+    let what_if = what_if::text(ready, seed_of(ready, None), &results[0]);
+    if !what_if.is_empty() {
+        text += &format!("\n{what_if}");
+    }
+    // The table names the deciding rules, and finding them again takes many runs. They are therefore checked when the
+    // snapshot is written, and in the full tests.
+    let path = PathBuf::from(format!("snapshots/{name}.eras.snap"));
+    if size::is_full() || std::fs::read_to_string(&path).ok() != Some(snapshot(ready, &text)) {
+        differences_are_explained(ready, name, &results)?;
+    }
+    compare(ready, &path, &text)
+}
+
+/// If the scenario's outcome differs between two consecutive Kafka releases, checks that a modelled change in Kafka's
+/// behaviour explains the difference. `MORE_THAN_RULES` lists the exceptions.
+fn differences_are_explained(ready: &Ready, name: &str, results: &[RunResult]) -> Result<(), Failed> {
+    for (earlier, later, deciding) in decisive::differences(ready, results) {
         in_the_museum(ready, [&results[earlier], &results[later]], &deciding)?;
         let later = results[later].era.release.to_string();
         let is_known = MORE_THAN_RULES.iter().any(|(known, era, _)| *known == name && *era == later);
@@ -197,12 +235,7 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
             return Err(Failed::from(format!("{later} and the era before it: {said}")));
         }
     }
-    let mut text = era_table(ready, &results);
-    let what_if = what_if::text(ready, seed_of(ready, None), &results[0]);
-    if !what_if.is_empty() {
-        text += &format!("\n{what_if}");
-    }
-    compare(ready, &PathBuf::from(format!("snapshots/{name}.eras.snap")), &text)
+    Ok(())
 }
 
 /// Checks that a Kafka bug that the `later` release fixed is listed in `FLAWS`, the catalogue of known bugs.
@@ -243,11 +276,14 @@ fn course() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Compares a text with its snapshot. The snapshot is in insta's format, so that insta's tools can be used.
+/// Returns the contents of a snapshot file. It is in insta's format, so that insta's tools can be used.
+fn snapshot(ready: &Ready, text: &str) -> String {
+    format!("---\nsource: sim/tests/scenarios.rs\ninput_file: {}\n---\n{text}", ready.parsed.source.name)
+}
+
+/// Compares a text with its snapshot.
 fn compare(ready: &Ready, path: &Path, text: &str) -> Result<(), Failed> {
-    let head =
-        format!("---\nsource: sim/tests/scenarios.rs\ninput_file: {}\n---\n", ready.parsed.source.name);
-    let new = format!("{head}{text}");
+    let new = snapshot(ready, text);
     let old = std::fs::read_to_string(path).ok();
     if old.as_deref() == Some(&new) {
         return Ok(());

@@ -8,7 +8,7 @@
 //!   its time, so the examples' longest searches are only compiled.
 //! - As a git URL, as the README describes. This uses the last commit of this repository, and runs all tests.
 //!
-//! These tests take minutes, because everything is compiled again. CI runs the first with `-- --ignored packages`.
+//! These tests take minutes, because everything is compiled again. `.ci/long packages` runs the first.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,6 +1,7 @@
 //! Runs the `trial` binary in an empty folder. Every example of every `--help` must work there, and the scenarios built
 //! into the binary must equal those of the repository.
 
+use crate::size;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -32,6 +33,10 @@ const SHORTER: &[(&str, &[(&str, &str)])] = &[
 
 /// The `trial` commands that run for a long time unless a flag limits them.
 const ENDLESS: [&str; 3] = ["explore", "shrink", "why"];
+
+/// The commands whose examples take seconds each. Only the full tests run these examples. Otherwise their arguments are
+/// only parsed, and the tests of each command run it.
+const SLOW: [&str; 5] = ["compare", "museum", "report", "shrink", "why"];
 
 /// The test skips the `--help` examples that use one of these flags, because they are too slow. The text next to each
 /// flag says why it is slow and which other test covers it.
@@ -77,7 +82,7 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
     }
     if let Some(all) = words.iter_mut().find(|word| *word == "scenarios") {
         // This example command from `--help` would run all scenario files. To save time, run only those in
-        // `durability`. Another test runs all scenarios, and CI also runs them with the release build.
+        // `durability`. Another test runs all scenarios.
         *all = "durability".to_owned();
     }
     if let Some(all) = words.iter_mut().find(|word| *word == "sim/vectors/clusters") {
@@ -127,7 +132,10 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
             if ran.contains(&words) && !words.iter().any(|word| word == "-o") {
                 continue;
             }
-            let arguments: Vec<&str> = words.iter().map(String::as_str).collect();
+            let mut arguments: Vec<&str> = words.iter().map(String::as_str).collect();
+            if SLOW.contains(&arguments[0]) && !size::is_full() {
+                arguments.push("--help");
+            }
             // Exit code 1 is accepted: it means that a scenario failed or that a bug was found.
             said(empty.path(), &arguments, &[0, 1]);
             ran.push(words);

@@ -3,6 +3,7 @@
 //! failed run must give the same run hash. A general-purpose profile (a preset for the generator) must find a known
 //! Kafka bug.
 
+use crate::{hints, size};
 use kafka::era::Era;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -272,15 +273,16 @@ fn a_known_bug_is_found_and_the_release_with_its_fix_holds() {
     let about =
         |era| Question { properties: vec!["weak-isr".to_owned()], ..question(era, Profile::Elections) };
     let (flawed, fixed) = (about("2.8.0"), about("2.8.1"));
-    let found: Vec<u64> = (0..300).filter(|seed| flawed.trial(*seed).fails()).take(2).collect();
+    let found = hints::find("explore only weak-isr", 0..300, 2, |seed| flawed.trial(*seed).fails());
     assert!(!found.is_empty(), "300 trials of 2.8.0 find nothing");
-    let fails: Vec<u64> = (0..50).chain(found).filter(|seed| fixed.trial(*seed).fails()).collect();
+    let fails: Vec<u64> =
+        size::sample(0..50, 3).chain(found).filter(|seed| fixed.trial(*seed).fails()).collect();
     assert!(fails.is_empty(), "2.8.1 fails, too: {fails:?}");
 }
 
 #[test]
 fn a_trial_gives_the_same_result_twice() {
-    for seed in 0..40 {
+    for seed in size::sample(0..40, 4) {
         twice(&question("3.0.0", Profile::Everything), seed).unwrap_or_else(|mismatch| panic!("{mismatch}"));
     }
 }
@@ -367,6 +369,17 @@ fn every_liveness_property_exists() {
     }
 }
 
+/// Returns `count` seeds whose trials violate `property`.
+fn failing(
+    property: &'static str,
+    question: &Question,
+    seeds: std::ops::Range<u64>,
+    count: usize,
+) -> Vec<u64> {
+    let search = format!("explore {count} of {property} in {}", question.era);
+    hints::find(&search, seeds, count, |seed| question.trial(*seed).fails_by.contains(&property))
+}
+
 /// Returns the seed of each random run that fails, and the cause of the failure: a known Kafka bug, or a behaviour that
 /// differs between Kafka releases.
 fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, String)> {
@@ -382,7 +395,7 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
     // Some random runs of Kafka 2.8.0 violate the correctness property `weak-isr`. Trial must report the Kafka bug
     // KAFKA-13141 as the cause.
     let question = question("2.8.0", Profile::Elections);
-    let seeds = (0..600).filter(|seed| question.trial(*seed).fails_by.contains(&"weak-isr")).take(3);
+    let seeds = failing("weak-isr", &question, 0..600, 3).into_iter();
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
     assert!(
         all.len() == 3 && all.iter().all(|(_, text)| text.contains("KAFKA-13141 (diverging-fetch)")),
@@ -421,7 +434,7 @@ fn a_search_has_the_same_output_with_any_number_of_jobs() {
 #[test]
 fn a_bug_that_no_release_fixes_is_attributed_by_its_counterfactual() {
     let question = question("3.9", Profile::Durability);
-    let seeds = (0..300).filter(|seed| question.trial(*seed).fails_by.contains(&"acked-durable")).take(2);
+    let seeds = failing("acked-durable", &question, 0..300, 2).into_iter();
     let all: Vec<(u64, String)> = seeds.flat_map(|seed| attributed(&question, seed..seed + 1)).collect();
     assert!(all.len() == 2 && all.iter().all(|(_, text)| text.ends_with("KIP-966 (page-cache)")), "{all:?}");
     // By default, `trial::explore` passes if a run fails only because of a known Kafka bug. With `fail_on_known_flaws`,
@@ -440,9 +453,7 @@ fn a_bug_that_no_release_fixes_is_attributed_by_its_counterfactual() {
 #[test]
 fn a_bug_that_a_later_release_fixes_does_not_count_as_known() {
     let question = question("2.8.0", Profile::Elections);
-    let seed = (0..600)
-        .find(|seed| question.trial(*seed).fails_by.contains(&"weak-isr"))
-        .expect("a trial hits KAFKA-13141");
+    let seed = failing("weak-isr", &question, 0..600, 1).pop().expect("a trial hits KAFKA-13141");
     assert!(!question.judged_trial(seed).is_only_known());
 }
 
@@ -451,8 +462,10 @@ fn an_overridden_rule_is_reported_as_the_cause() {
     let mut question = question("3.9", Profile::Elections);
     question.rules = vec![("diverging-fetch".to_owned(), "counts-offset".to_owned())];
     trial::scenario::eras::override_rules(&mut question.era, &question.rules).expect("there is such a rule");
-    let found = |seed: u64| attributed(&question, seed..seed + 1);
-    assert!((0..400).flat_map(found).any(|(_, text)| text.contains("diverging-fetch")));
+    let is_named = |seed: &u64| {
+        attributed(&question, *seed..seed + 1).iter().any(|(_, text)| text.contains("diverging-fetch"))
+    };
+    assert!(hints::find_one("explore overridden rule", 0..400, is_named).is_some());
 }
 
 fn explore(arguments: &[&str], found: &std::path::Path) -> (Option<i32>, String, String) {
@@ -463,7 +476,7 @@ fn explore(arguments: &[&str], found: &std::path::Path) -> (Option<i32>, String,
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-/// Returns the first seed whose random run in Kafka 2.8.0 violates one property and later another. Also returns the two
+/// Returns a seed whose random run in Kafka 2.8.0 violates one property and later another. Also returns the two
 /// properties.
 fn two_in_turn() -> (u64, [&'static str; 2]) {
     let question = question("2.8.0", Profile::Elections);
@@ -477,7 +490,8 @@ fn two_in_turn() -> (u64, [&'static str; 2]) {
         let other = violations.iter().find(|violation| is_later(violation.property))?;
         Some((seed, [first.property, other.property]))
     };
-    (1..2_000).find_map(in_turn).expect("KAFKA-13141 has more than one effect")
+    let seed = hints::find_one("explore two properties", 1..2_000, |seed| in_turn(*seed).is_some());
+    seed.and_then(in_turn).expect("KAFKA-13141 has more than one effect")
 }
 
 #[test]
@@ -680,7 +694,9 @@ fn a_segment_size_from_the_user_replaces_the_generated_one() {
 fn the_log_profile_finds_replicas_that_differ_and_names_the_flaw() {
     for era in ["2.8", "4.4"] {
         let question = Question { properties: vec!["compacted-replicas-agree".to_owned()], ..of_log(era) };
-        let seed = (1..=300).find(|seed| question.trial(*seed).fails()).expect("a trial fails");
+        let seed =
+            hints::find_one(&format!("explore log in {era}"), 1..=300, |seed| question.trial(*seed).fails());
+        let seed = seed.expect("a trial fails");
         let failure = question.attributed_trial(seed).failure.expect("the trial fails again");
         assert!(found::name(&failure).ends_with(&format!("-log-{seed}")));
         let causes = failure.attribution.expect("an attribution was requested").to_string();

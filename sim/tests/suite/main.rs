@@ -5,7 +5,7 @@
 //!
 //! - `scenarios` and `recordings` generate one test per file.
 //! - `tracing_seen` needs its own process.
-//! - `outside` is ignored by default and run by CI.
+//! - `outside` is ignored by default and run by `.ci/long`.
 
 mod alone;
 mod api_keys;
@@ -31,6 +31,7 @@ mod file_formats;
 mod folder;
 mod group_records;
 mod guided;
+mod hints;
 #[path = "../json_files/mod.rs"]
 mod json_files;
 mod kernel;
@@ -82,6 +83,8 @@ mod serve;
 mod session_files;
 mod settings;
 mod shrink;
+#[path = "../size/mod.rs"]
+mod size;
 mod slow_link;
 #[cfg(feature = "proptest")]
 mod strategies;
@@ -98,3 +101,8 @@ mod view;
 mod view_details;
 mod why;
 mod written;
+
+/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+#[cfg(feature = "cli")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -155,6 +155,7 @@ fn timeless(file: &Path) -> String {
 }
 
 #[test]
+#[ignore = "long: each call of `trial museum` takes seconds"]
 fn a_continued_run_gives_the_same_results_as_a_single_run() {
     let directory = tempfile::tempdir().expect("a directory");
     let (once, twice) = (directory.path().join("once.json"), directory.path().join("twice.json"));

@@ -6,6 +6,8 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use regex::Regex;
 use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex};
 use trial::scenario::file;
 use trial::scenario::parse::parse;
 use trial::scenario::run::{Budget, first_era, run_within};
@@ -16,10 +18,13 @@ use trial::scenario::validate::validate;
 const BUDGET: Budget =
     Budget { events: 30_000, time: kafka::time::Micros(600_000_000), bytes: Budget::MEMORY };
 
-fn scenarios() -> Vec<String> {
+/// The text of each scenario file.
+static SCENARIOS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let text = |path| std::fs::read_to_string(path).expect("the file can be read");
     json_files::scenarios().into_iter().map(text).collect()
-}
+});
+
+static SCHEMA: LazyLock<Schema> = LazyLock::new(Schema::new);
 
 /// Splits a JSON text into tokens. Each token keeps the white space that follows it.
 fn tokens(text: &str) -> Vec<String> {
@@ -87,13 +92,13 @@ proptest! {
         which in any::<prop::sample::Index>(),
         mistakes in prop::collection::vec(mistake(), 1..4),
     ) {
-        let all = scenarios();
+        let all = &*SCENARIOS;
         let mut tokens = tokens(&all[which.index(all.len())]);
         mistakes.iter().for_each(|mistake| make(&mut tokens, mistake));
         let text = tokens.concat();
         let checked = parse(Source::of("mutated.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
         if let Ok(value) = serde_json::from_str::<Value>(&text) {
-            let accepted = Schema::new().accepts(&value);
+            let accepted = SCHEMA.accepts(&value);
             // Every file that the scenario parser accepts must be valid under the JSON schema. The parser may be
             // stricter than the schema: it rejects duplicate keys, which `serde_json` drops before the schema check.
             prop_assert!(accepted || checked.is_err(), "the parser accepts what the schema does not");
@@ -109,9 +114,9 @@ proptest! {
 
 #[test]
 fn the_schema_accepts_every_scenario_and_rejects_what_the_parser_rejects() {
-    let schema = Schema::new();
-    let all = scenarios();
-    for text in &all {
+    let schema = &*SCHEMA;
+    let all = &*SCENARIOS;
+    for text in all {
         let value: Value = serde_json::from_str(text).expect("scenarios are JSON");
         assert!(schema.accepts(&value), "{text}");
     }
@@ -178,11 +183,16 @@ fn the_schema_accepts_every_scenario_and_rejects_what_the_parser_rejects() {
 /// A JSON Schema validator with only the keywords that our schema uses. It panics on an unknown keyword.
 struct Schema {
     root: Value,
+    /// The compiled form of each pattern that has been used.
+    patterns: Mutex<BTreeMap<String, Regex>>,
 }
 
 impl Schema {
     fn new() -> Schema {
-        Schema { root: serde_json::from_str(&file::schema()).expect("the schema is JSON") }
+        Schema {
+            root: serde_json::from_str(&file::schema()).expect("the schema is JSON"),
+            patterns: Mutex::default(),
+        }
     }
 
     fn accepts(&self, value: &Value) -> bool {
@@ -201,7 +211,6 @@ impl Schema {
         wanted: &Value,
         value: &Value,
     ) -> bool {
-        let many = |wanted: &Value| wanted.as_array().expect("a list of schemas").clone();
         let length = |wanted: &Value| wanted.as_u64().expect("a length") as usize;
         match (keyword, value) {
             ("$schema" | "title" | "description" | "$defs" | "format" | "default", _) => true,
@@ -221,7 +230,10 @@ impl Schema {
             ("oneOf", _) => many(wanted).iter().filter(|one| self.fits(one, value)).count() == 1,
             ("not", _) => !self.fits(wanted, value),
             ("pattern", Value::String(text)) => {
-                Regex::new(wanted.as_str().expect("a pattern")).expect("a regex").is_match(text)
+                let pattern = wanted.as_str().expect("a pattern");
+                let mut patterns = self.patterns.lock().expect("every pattern is valid");
+                let compile = || Regex::new(pattern).expect("a regex");
+                patterns.entry(pattern.to_owned()).or_insert_with(compile).is_match(text)
             }
             ("minimum", Value::Number(number)) => number.as_f64() >= wanted.as_f64(),
             ("maximum", Value::Number(number)) => number.as_f64() <= wanted.as_f64(),
@@ -267,6 +279,10 @@ impl Schema {
             _ => panic!("the schema has a keyword that this test does not know: {keyword}"),
         }
     }
+}
+
+fn many(list: &Value) -> &[Value] {
+    list.as_array().expect("a list")
 }
 
 fn is_of(kind: &Value, value: &Value) -> bool {

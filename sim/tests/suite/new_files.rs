@@ -1,6 +1,7 @@
 //! Tests that `trial new` describes the user's cluster from options and from the user's own files.
 
 use crate::folder::Folder;
+use crate::size;
 use serde_json::{Value, json};
 
 const SERVER: &str = "\u{feff}# Broker 11\r\nprocess.roles = broker\r\nnode.id=11\r\nmin.insync.replicas : 2\r\n\
@@ -13,6 +14,30 @@ const TOPICS: &str = "Topic: pay\tTopicId: x\tPartitionCount: 2\tReplicationFact
 fn cluster(folder: &Folder) -> Value {
     serde_json::from_str::<Value>(&folder.read("x.json").expect("the file exists")).expect("JSON")["cluster"]
         .take()
+}
+
+#[test]
+fn every_template_matches_its_verdicts() {
+    let help = Folder::with(&[]).trial("new --help").out;
+    let values = help.split("Possible values:").nth(1).and_then(|rest| rest.split("[default").next());
+    let lines = values.expect("the help lists the incidents").lines();
+    let incidents: Vec<&str> =
+        lines.filter_map(|line| line.trim().strip_prefix("- ")?.split(':').next()).collect();
+    assert!(incidents.len() > 8 && incidents.contains(&"rolling-restart"), "{help}");
+    // `trial new` runs the scenario to find its verdicts, and fails if the run does not reach its end.
+    let sizes = match size::is_full() {
+        true => &[("--brokers 3", Some("")), ("--brokers 5", Some("--era 4.4 --seed 1"))][..],
+        false => &[("--era 3.9 --rate 5", None)],
+    };
+    for incident in incidents {
+        for (cluster, runs) in sizes {
+            let folder = Folder::with(&[]);
+            folder.trial(&format!("new x --incident {incident} {cluster}")).says(0, &[]);
+            if let Some(runs) = runs {
+                folder.trial(&format!("run x.json {runs}")).says(0, &[]);
+            }
+        }
+    }
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //!
 //! These tests cover the bugs that are found quickly. `trial museum --planted --trials N` searches for all of them.
 
+use crate::hints;
 use trial::museum::planted::{found_by, mutations};
 
 /// The maximum number of random runs in which to find each bug that is deliberately added to the simulated Kafka. The
@@ -68,7 +69,8 @@ fn all_are_found(mistakes: &[&str]) {
     for mistake in mistakes {
         let planted = all.iter().find(|planted| planted.value.name == *mistake);
         let planted = planted.unwrap_or_else(|| panic!("there is no {mistake}"));
-        let found = (0..TRIALS).find_map(|trial| found_by(planted.wing.newest(), mistake, trial));
+        let is_found = |trial: &u64| found_by(planted.wing.newest(), mistake, *trial).is_some();
+        let found = hints::find_one(&format!("planted {mistake}"), 0..TRIALS, is_found);
         assert!(found.is_some(), "{mistake} was not detected in {TRIALS} trials");
     }
 }

@@ -4,11 +4,12 @@
 //! A variant affects ("decides") a scenario if selecting another variant, and changing nothing else, changes the hash
 //! of the run's events. It is not enough that the code reads the switch.
 
-use crate::json_files;
+use crate::{hints, json_files, pages};
 use kafka::era::Era;
 use kafka::rules::{RuleInfo, Rules, quorum};
-use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::fmt;
+use std::path::Path;
+use std::sync::{LazyLock, OnceLock};
 use trial::scenario::parse;
 use trial::scenario::run::run;
 use trial::scenario::validate::Ready;
@@ -268,92 +269,80 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ),
 ];
 
-/// Reads all scenarios except the benchmark `reference.json`.
-fn scenarios() -> Vec<Ready> {
+/// A scenario of the repository.
+struct Candidate {
+    /// The path below `scenarios/`, without the extension.
+    name: String,
+    ready: Ready,
+    /// The hash of the scenario's run in each of its releases, once it is known.
+    hashes: Vec<OnceLock<Option<u64>>>,
+}
+
+/// All scenarios except the benchmark `reference.json`.
+static SCENARIOS: LazyLock<Vec<Candidate>> = LazyLock::new(|| {
     let mut files = json_files::scenarios();
     files.retain(|file| !file.ends_with("reference.json"));
     // Sort the long-running scenarios last to save time. A test needs only one scenario that depends on the Kafka
     // behaviour under test, and it usually finds one among the short scenarios.
     files.sort_by_key(|file| json_files::is_long(file));
-    files.iter().map(|file| parse::read(file, None, &[]).expect("the scenarios are valid")).collect()
-}
+    files.iter().map(|file| Candidate::read(file)).collect()
+});
 
-/// Returns a run's hash, or `None` if the run was aborted.
-fn hash(ready: &Ready, era: &Era) -> Option<u64> {
-    run(ready, era, 0, false).ok().map(|result| result.hash)
-}
-
-/// Caches the run hash of each scenario in each Kafka release that the scenario lists. All tests in this file share the
-/// cache.
-static HASHES: Mutex<BTreeMap<(usize, usize), Option<u64>>> = Mutex::new(BTreeMap::new());
-
-/// The repository's scenarios. The tests run them to find out whether a behaviour that differs between Kafka releases
-/// affects at least one scenario.
-struct Seen {
-    all: Vec<Ready>,
-}
-
-impl Seen {
-    fn new() -> Seen {
-        Seen { all: scenarios() }
+impl Candidate {
+    fn read(file: &Path) -> Candidate {
+        let ready = parse::read(file, None, &[]).expect("the scenarios are valid");
+        let name = file.strip_prefix(pages::root().join("scenarios")).expect("the file is in that folder");
+        let hashes = vec![OnceLock::new(); ready.eras.len()];
+        Candidate { name: name.with_extension("").display().to_string(), ready, hashes }
     }
 
-    fn hash(&self, scenario: usize, era: usize) -> Option<u64> {
-        let known =
-            HASHES.lock().expect("no test panics while holding the lock").get(&(scenario, era)).copied();
-        known.unwrap_or_else(|| {
-            let new = hash(&self.all[scenario], &self.all[scenario].eras[era]);
-            HASHES.lock().expect("no test panics while holding the lock").insert((scenario, era), new);
-            new
+    /// Returns a run's hash, or `None` if the run was aborted.
+    fn hash(&self, era: &Era) -> Option<u64> {
+        run(&self.ready, era, 0, false).ok().map(|result| result.hash)
+    }
+
+    /// Returns whether a run in one of the scenario's releases changes when `rule` is switched from `value` to another
+    /// value.
+    fn depends_on(&self, rule: &RuleInfo, value: &str) -> bool {
+        let eras = self.ready.eras.iter().zip(&self.hashes);
+        eras.filter(|(era, _)| era.rules.values().contains(&(rule.name, value))).any(|(era, hash)| {
+            let base = *hash.get_or_init(|| self.hash(era));
+            rule.values.iter().filter(|other| other.name != value).any(|other| {
+                let mut swapped = era.clone();
+                swapped.rules.set(rule.name, other.name).expect("a value of the rule");
+                self.hash(&swapped) != base
+            })
         })
     }
 
-    /// Finds a scenario and a Kafka release whose run changes when `rule` is switched from `value` to another value. A
-    /// rule is a behaviour that differs between releases. The scenario with the index `likely` is tried first.
-    fn decides(&self, rule: &RuleInfo, value: &str, likely: Option<usize>) -> Option<(usize, Era)> {
-        let tells = |index: &usize| self.all[*index].scenario().read.iter().any(|read| read == rule.name);
-        let (tell, others): (Vec<usize>, Vec<usize>) = (0..self.all.len()).partition(tells);
-        self.decides_in(likely.into_iter().chain(tell).chain(others), rule, value)
+    /// Returns whether the scenario's `read` list names the rule itself, or a KIP or Kafka issue that changed it.
+    fn mentions(&self, rule: &RuleInfo) -> bool {
+        self.ready.scenario().read.iter().any(|read| {
+            let mut sources = rule.values.iter().flat_map(|value| value.source.split([' ', ',']));
+            read == rule.name || sources.any(|word| word == read)
+        })
     }
+}
 
-    /// Finds a scenario whose run depends on `rule`, a behaviour that differs between Kafka releases. The run must
-    /// change when the rule is switched from `value` to another variant.
-    ///
-    /// Tries only the scenarios whose `read` list mentions the rule. The list may name the rule itself, or a KIP or
-    /// Kafka issue that changed the behaviour.
-    fn decides_where_told(&self, rule: &RuleInfo, value: &str) -> Option<(usize, Era)> {
-        let is_about = |read: &String| {
-            let sources = rule.values.iter().flat_map(|value| value.source.split([' ', ',']));
-            read == rule.name || sources.into_iter().any(|word| word == read)
-        };
-        let tells = |index: &usize| self.all[*index].scenario().read.iter().any(is_about);
-        self.decides_in((0..self.all.len()).filter(tells), rule, value)
+impl fmt::Display for Candidate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)
     }
+}
 
-    fn decides_in(
-        &self,
-        order: impl Iterator<Item = usize>,
-        rule: &RuleInfo,
-        value: &str,
-    ) -> Option<(usize, Era)> {
-        for scenario in order {
-            for number in 0..self.all[scenario].eras.len() {
-                let era = self.all[scenario].eras[number].clone();
-                if !era.rules.values().contains(&(rule.name, value)) {
-                    continue;
-                }
-                let base = self.hash(scenario, number);
-                for other in rule.values.iter().filter(|other| other.name != value) {
-                    let mut swapped = era.clone();
-                    swapped.rules.set(rule.name, other.name).expect("a value of the rule");
-                    if hash(&self.all[scenario], &swapped) != base {
-                        return Some((scenario, era));
-                    }
-                }
-            }
+/// Returns the values of `rule` that are no exceptions, and on which none of the `scenarios` depends.
+fn without_effect(rule: &RuleInfo, mut scenarios: Vec<&Candidate>) -> Vec<String> {
+    let mut never = Vec::new();
+    for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {
+        let search = format!("rule {}={}", rule.name, value.name);
+        let depends = |scenario: &&Candidate| scenario.depends_on(rule, value.name);
+        match hints::find_one(&search, scenarios.iter().copied(), depends) {
+            // A scenario that depends on one value is likely to depend on the others, so it is tried first.
+            Some(found) => scenarios.sort_by_key(|scenario| scenario.name != found.name),
+            None => never.push(format!("{}: {}", rule.name, value.name)),
         }
-        None
     }
+    never
 }
 
 fn is_exception(rule: &str, value: &str) -> bool {
@@ -361,32 +350,15 @@ fn is_exception(rule: &str, value: &str) -> bool {
 }
 
 #[test]
-fn every_rule_value_decides_a_scenario_first_half() {
-    all_decide(0);
-}
-
-#[test]
-fn every_rule_value_decides_a_scenario_second_half() {
-    all_decide(1);
-}
-
-/// Checks that every value of every rule affects the run of at least one scenario. A rule is a behaviour that differs
-/// between Kafka releases. Two tests share the rules, and `half` (0 or 1) selects which ones to check.
-fn all_decide(half: usize) {
-    let seen = Seen::new();
+fn every_rule_value_decides_a_scenario() {
     let mut never = Vec::new();
     // Skip the rules that have their own tests. The rule `planted` adds deliberate bugs that no Kafka release has, and
     // is tested in `planted.rs`. The rules of the KRaft quorum are also tested separately.
     let left_out = [vec!["planted"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
-    for rule in rules.skip(half).step_by(2) {
-        let mut likely = None;
-        for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {
-            match seen.decides(&rule, value.name, likely) {
-                Some((scenario, _)) => likely = Some(scenario),
-                None => never.push(format!("{}: {}", rule.name, value.name)),
-            }
-        }
+    for rule in rules {
+        let (mentioning, others): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|one| one.mentions(&rule));
+        never.extend(without_effect(&rule, [mentioning, others].concat()));
     }
     assert!(
         never.is_empty(),
@@ -397,18 +369,13 @@ fn all_decide(half: usize) {
 
 #[test]
 fn every_quorum_rule_value_decides_a_scenario_that_names_it() {
-    let seen = Seen::new();
     let mut never = Vec::new();
     // For each KRaft behaviour that differs between Kafka releases, look for a scenario whose run it affects. Try only
     // the scenarios that mention the behaviour. Trying all would take minutes, because simulated KRaft controllers are
     // never idle.
     let own = |rule: &RuleInfo| quorum::names().contains(&rule.name) && rule.name != "planted-in-quorum";
     for rule in Rules::list().into_iter().filter(own) {
-        for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {
-            if seen.decides_where_told(&rule, value.name).is_none() {
-                never.push(format!("{}: {}", rule.name, value.name));
-            }
-        }
+        never.extend(without_effect(&rule, SCENARIOS.iter().filter(|one| one.mentions(&rule)).collect()));
     }
     assert!(
         never.is_empty(),
@@ -433,13 +400,11 @@ fn exceptions_name_existing_values_and_give_a_reason() {
 #[test]
 #[ignore = "slow: runs every scenario for each exception"]
 fn exceptions_are_still_needed() {
-    let seen = Seen::new();
     let mut needless = Vec::new();
     for rule in Rules::list() {
         for value in rule.values.iter().filter(|value| is_exception(rule.name, value.name)) {
-            if let Some((scenario, era)) = seen.decides(&rule, value.name, None) {
-                let title = &seen.all[scenario].scenario().title;
-                needless.push(format!("{}: {} in \"{title}\", {era}", rule.name, value.name));
+            if let Some(scenario) = SCENARIOS.iter().find(|one| one.depends_on(&rule, value.name)) {
+                needless.push(format!("{}: {} in {scenario}", rule.name, value.name));
             }
         }
     }

@@ -2,6 +2,7 @@
 //! The result does not depend on how many candidates run in parallel, and is an ordinary scenario.
 
 use crate::noise::noisy;
+use crate::size;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use trial::museum::flaws::key_of;
@@ -35,9 +36,9 @@ fn case(name: &str, release: &str) -> Case {
     Case::of(ready.scenario(), ready.asked.as_ref().expect("a release was requested"), 0)
 }
 
-fn order(case: &Case) -> Shrunk {
+fn order(case: &Case, most_tries: u64) -> Shrunk {
     let mut go_on = |_: &_| true;
-    let order = Order { case: case.clone(), failure: None, most_tries: u64::MAX, go_on: &mut go_on };
+    let order = Order { case: case.clone(), failure: None, most_tries, go_on: &mut go_on };
     shrink(order, &Alone).expect("the run fails")
 }
 
@@ -138,7 +139,7 @@ fn shrinks(name: &str, release: &str) {
     let failure = Failure::all(&quiet.first(false).expect("the run starts").result)[0].clone();
     let loud = noisy(&quiet, &failure);
     assert!(loud.plan.steps.len() > quiet.plan.steps.len() + 8, "{name}: too little noise was added");
-    let shrunk = order(&loud);
+    let shrunk = order(&loud, u64::MAX);
     let text = write(&shrunk.scenario);
     let by_hand = ready(name, release).scenario().steps.len();
     assert!(2 * shrunk.scenario.steps.len() <= 3 * by_hand, "{name}: {by_hand} steps by hand\n{text}");
@@ -156,8 +157,10 @@ fn shrinks(name: &str, release: &str) {
         assert_eq!(differences(ready.verdict(era), &result), [""; 0], "{name} in {era}\n{text}");
     }
     // Shrinking an already shrunk scenario must not add steps.
-    let again = order(&Case { plan: shrunk.case.plan.clone(), ..loud });
-    assert!(again.scenario.steps.len() <= shrunk.scenario.steps.len());
+    if size::is_full() {
+        let again = order(&Case { plan: shrunk.case.plan.clone(), ..loud }, u64::MAX);
+        assert!(again.scenario.steps.len() <= shrunk.scenario.steps.len());
+    }
 }
 
 #[test]
@@ -166,7 +169,7 @@ fn a_truncation_shrinks() {
 }
 
 #[test]
-#[ignore = "slow: a second scenario for the check of `a_truncation_shrinks`"]
+#[ignore = "long: a second scenario for the check of `a_truncation_shrinks`"]
 fn a_diverging_fetch_shrinks() {
     shrinks("truncation/diverging-fetch.json", "2.8.0");
 }
@@ -196,14 +199,17 @@ fn the_command_and_the_library_shrink_to_the_same_file() {
     let path = file("isr/admitted-below-epoch-start.json").display().to_string();
     let directory = tempfile::tempdir().expect("a directory");
     let place = directory.path().join("small.json").display().to_string();
-    let output = trial(&["shrink", &path, "--era", "2.0.0", "--budget", "10m", "-o", &place]);
+    let tries: u64 = if size::is_full() { 1_000_000 } else { 25 };
+    let most = tries.to_string();
+    let output =
+        trial(&["shrink", &path, "--era", "2.0.0", "--budget", "10m", "--tries", &most, "-o", &place]);
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(
         output.status.success() && said.contains("isr-admission: at-epoch-start (KAFKA-7128, 2.0.1)"),
         "{said}"
     );
     let written = std::fs::read_to_string(&place).expect("the file is written");
-    let library = order(&case("isr/admitted-below-epoch-start.json", "2.0.0"));
+    let library = order(&case("isr/admitted-below-epoch-start.json", "2.0.0"), tries);
     assert_eq!(written, write(&library.scenario));
     let run = trial(&["run", &place]);
     assert_eq!(run.status.code(), Some(0), "{}", String::from_utf8_lossy(&run.stdout));
