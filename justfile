@@ -13,6 +13,14 @@ check:
 test:
     cargo test --workspace --all-features
 
+# Run all tests, and print the time of each
+test-times *ARGS:
+    cargo test-times {{ARGS}}
+
+# Run the tests of one scenario, with the fastest build
+scenario NAME:
+    cargo scenario {{NAME}}
+
 # Print the story of one scenario, and check its verdicts
 run FILE *ARGS:
     cargo trial run {{FILE}} {{ARGS}}
@@ -58,3 +66,11 @@ site:
 # Run everything that CI runs
 ci:
     .ci/run
+
+# Check only formatting, lints and tests
+quick:
+    .ci/run --quick
+
+# Run the checks that take minutes and rarely fail
+long *CHECKS:
+    .ci/long {{CHECKS}}
