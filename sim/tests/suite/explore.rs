@@ -8,6 +8,7 @@ use kafka::era::Era;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use trial::explore::budget::damaged;
 use trial::explore::bursts::ends;
 use trial::explore::found;
@@ -370,19 +371,14 @@ fn every_liveness_property_exists() {
 }
 
 /// Returns `count` seeds whose trials violate `property`.
-fn failing(
-    property: &'static str,
-    question: &Question,
-    seeds: std::ops::Range<u64>,
-    count: usize,
-) -> Vec<u64> {
+fn failing(property: &'static str, question: &Question, seeds: Range<u64>, count: usize) -> Vec<u64> {
     let search = format!("explore {count} of {property} in {}", question.era);
     hints::find(&search, seeds, count, |seed| question.trial(*seed).fails_by.contains(&property))
 }
 
 /// Returns the seed of each random run that fails, and the cause of the failure: a known Kafka bug, or a behaviour that
 /// differs between Kafka releases.
-fn attributed(question: &Question, seeds: std::ops::Range<u64>) -> Vec<(u64, String)> {
+fn attributed(question: &Question, seeds: Range<u64>) -> Vec<(u64, String)> {
     let outcomes = seeds.map(|seed| question.attributed_trial(seed));
     let failing = outcomes.filter_map(|outcome| Some((outcome.seed, outcome.failure?)));
     failing
@@ -462,9 +458,8 @@ fn an_overridden_rule_is_reported_as_the_cause() {
     let mut question = question("3.9", Profile::Elections);
     question.rules = vec![("diverging-fetch".to_owned(), "counts-offset".to_owned())];
     trial::scenario::eras::override_rules(&mut question.era, &question.rules).expect("there is such a rule");
-    let is_named = |seed: &u64| {
-        attributed(&question, *seed..seed + 1).iter().any(|(_, text)| text.contains("diverging-fetch"))
-    };
+    let causes = |seed: u64| attributed(&question, seed..seed + 1);
+    let is_named = |seed: &u64| causes(*seed).iter().any(|(_, text)| text.contains("diverging-fetch"));
     assert!(hints::find_one("explore overridden rule", 0..400, is_named).is_some());
 }
 
@@ -692,11 +687,10 @@ fn a_segment_size_from_the_user_replaces_the_generated_one() {
 
 #[test]
 fn the_log_profile_finds_replicas_that_differ_and_names_the_flaw() {
-    for era in ["2.8", "4.4"] {
+    for era in size::sample(["2.8", "4.4"], 2) {
         let question = Question { properties: vec!["compacted-replicas-agree".to_owned()], ..of_log(era) };
-        let seed =
-            hints::find_one(&format!("explore log in {era}"), 1..=300, |seed| question.trial(*seed).fails());
-        let seed = seed.expect("a trial fails");
+        let fails = |seed: &u64| question.trial(*seed).fails();
+        let seed = hints::find_one(&format!("explore log in {era}"), 1..=300, fails).expect("a trial fails");
         let failure = question.attributed_trial(seed).failure.expect("the trial fails again");
         assert!(found::name(&failure).ends_with(&format!("-log-{seed}")));
         let causes = failure.attribution.expect("an attribution was requested").to_string();
