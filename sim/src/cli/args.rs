@@ -15,9 +15,9 @@ use super::serve::Serve;
 use super::sum::Sum;
 use super::view::View;
 use crate::observers::trace::Zoom;
-use crate::search::catalogue::category::Wing;
+use crate::search::catalogue::category::BugCategory;
 use crate::search::explore::parts::Part;
-use crate::search::explore::profile::{AnyProfile, Profile};
+use crate::search::explore::profile::Profile;
 use crate::search::explore::search::FIRST_SEED;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
@@ -579,7 +579,7 @@ pub struct Museum {
     pub era: Vec<String>,
     /// Run trials only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
-    pub wing: Option<Wing>,
+    pub wing: Option<BugCategory>,
     /// Test the bug search itself: deliberately add bugs to the simulated Kafka, and check that at most --trials trials
     /// find each one. A bug is added to the newest Kafka release that is tested for its category (see --wing).
     #[arg(long)]
@@ -608,8 +608,7 @@ pub enum MuseumFormat {
 
 /// Returns the text after the options in `trial explore --help`, with the list of profiles appended.
 fn explore_help() -> String {
-    let profiles =
-        Vec::from_iter(AnyProfile::all().map(|profile| format!("  {profile:<12}  {}", profile.about())));
+    let profiles = Profile::ALL.map(|profile| format!("  {profile:<12}  {}", profile.about()));
     format!("{EXPLORE_HELP}\n\nProfiles:\n{}", profiles.join("\n"))
 }
 

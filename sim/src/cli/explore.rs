@@ -1,5 +1,4 @@
-//! `trial explore`: runs trials (randomly generated test runs) in parallel. Prints a line for each failing trial, and
-//! then a summary.
+//! `trial explore`: runs trials in parallel. Prints a line for each failing trial, and then a summary.
 
 use super::args::{Explore, Format};
 use super::guided::Guided;
@@ -22,14 +21,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// The number of trials (random test runs) if neither `--trials` nor `--for` is given.
+/// The number of trials if neither `--trials` nor `--for` is given.
 const TRIALS: u64 = 1000;
 
 /// `trial explore` writes a scenario file for only this many failing runs with the same violated properties. The
 /// shortest failing scenarios are written in addition.
 const FILES_OF_A_KIND: u64 = 10;
 
-/// Builds the parameters of a series of random test runs from the arguments of `trial explore`.
+/// Builds the parameters of a search from the arguments of `trial explore`.
 fn question(arguments: &Explore) -> Result<Question, Problem> {
     let Explore { profile, property, .. } = arguments;
     // Read the `--cluster` scenario file only once: it may be a pipe, which cannot be read a second time.
@@ -43,9 +42,8 @@ fn question(arguments: &Explore) -> Result<Question, Problem> {
     let question = Question::read(&era, &arguments.overrides.rule, profile, property)?;
 
     let own = own.zip(arguments.cluster.as_ref());
-    let cluster = own
-        .map(|(parsed, file)| Own::of_for(parsed, file, &question.era, question.any_profile()))
-        .transpose()?;
+    let cluster =
+        own.map(|(parsed, file)| Own::of(parsed, file, &question.era, question.profile)).transpose()?;
     question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })
 }
 
@@ -68,7 +66,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let files = (!arguments.twice).then(|| Files::open(found)).transpose()?;
     let own = part.unwrap_or(Part::WHOLE);
-    let search = Search::of(&question, seed, trials, during, own.of).guided(arguments.guided);
+    let search = Search::new(&question, seed, trials, during, own.of).guided(arguments.guided);
     if part.is_some() && finished_before(found, &search, own)? {
         out.error(&format!(
             "note: {search_part} has already finished and is not run again; its result is in {directory}\n",
@@ -82,7 +80,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let text = arguments.format == Format::Text;
     if text {
         let remarks = [
-            arguments.twice.then(|| ", each random scenario is run twice to check determinism".to_owned()),
+            arguments.twice.then(|| ", each trial is run twice to check determinism".to_owned()),
             part.map(|part| format!(", {part}")),
         ];
         let remarks: String = remarks.into_iter().flatten().collect();
@@ -105,7 +103,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         out.line("");
         out.text(&report::summary_with(&figures, &summary, millis));
         if arguments.coverage {
-            out.text(&report::coverage(&question, &summary.coverage));
+            out.text(&report::coverage(&question.kinds(), &summary.coverage));
         }
     } else {
         let mut all = report::summary_json(&question, &summary, millis);
@@ -138,7 +136,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         return Ok(Outcome::Interrupted);
     }
     if part.is_some() {
-        Finished { search, number: own.number, millis, summary }.write_with(&figures, found)?;
+        Finished { search, number: own.number, millis, summary }.write(&figures, found)?;
         if text {
             out.line(&format!(
                 "\n{search_part} has finished; run `trial sum` on the directory {directory} to combine the results of all parts",
@@ -189,7 +187,7 @@ fn run_trials(
         let alike = summary.take(&outcome);
         worst.add(&figures);
         let (event_count, failed_runs) = (summary.events, summary.failing);
-        bar.set_message(format!("{event_count} events simulated, {failed_runs} random runs failed"));
+        bar.set_message(format!("{event_count} events simulated, {failed_runs} trials failed"));
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, &summary, arguments.format == Format::Text)
         {
@@ -205,14 +203,14 @@ fn run_trials(
             files.shortest.push(outcome);
             files.shortest.retain(|kept| summary.shortest.values().any(|plan| plan.seed == kept.seed));
         }
-        // Stop running trials (random test runs) if standard output cannot be written.
+        // Stop running trials if standard output cannot be written.
         out.lost().is_none()
     });
     let refused = files.and_then(|files| files.close(&mut summary));
     Ran { summary, figures: worst, millis: elapsed.as_millis() as u64, differing, refused }
 }
 
-/// Returns the output line for a trial (random test run) that failed, or `None` if the trial passed.
+/// Returns the output line for a trial that failed, or `None` if the trial passed.
 fn failing(outcome: &trial::Outcome, so_far: &Summary, text: bool) -> Option<String> {
     match text {
         true => report::failing(outcome),
@@ -220,13 +218,13 @@ fn failing(outcome: &trial::Outcome, so_far: &Summary, text: bool) -> Option<Str
     }
 }
 
-/// Writes the scenario files of failing random test runs. A write error is recorded, and does not stop `trial explore`.
+/// Writes the scenario files of failing trials. A write error is recorded, and does not stop `trial explore`.
 struct Files {
     found: Found,
-    /// The failing random test runs that have the shortest scenarios so far. Their scenarios are written to files when
-    /// `trial explore` ends.
+    /// The failing trials that have the shortest scenarios so far. Their scenarios are written to files when `trial
+    /// explore` ends.
     shortest: Vec<trial::Outcome>,
-    /// The errors that occurred while saving failing test runs as scenario files, keyed by the seed of the run.
+    /// The errors that occurred while saving failing trials as scenario files, keyed by the seed of the run.
     refused: BTreeMap<u64, Problem>,
 }
 
@@ -235,9 +233,9 @@ impl Files {
         Ok(Files { found: Found::open(directory)?, shortest: Vec::new(), refused: BTreeMap::new() })
     }
 
-    /// Writes the scenario file of a failing trial (random test run), and returns the file's name.
+    /// Writes the scenario file of a failing trial, and returns the file's name.
     fn keep(&mut self, outcome: &trial::Outcome) -> Option<String> {
-        match self.found.keep(outcome, outcome.failure.as_ref()?) {
+        match self.found.save_failure(outcome, outcome.failure.as_ref()?) {
             Ok(path) => Some(path.file_name()?.to_string_lossy().into_owned()),
             Err(problem) => {
                 self.refused.insert(outcome.seed, problem);

@@ -149,9 +149,9 @@ fn failure_of(outcome: &Outcome) -> &Failure {
 /// Writes the scenario of a failure, and returns the path of the file.
 fn write(outcome: &Outcome, found: &Found) -> Result<PathBuf, Problem> {
     let failure = failure_of(outcome);
-    let (era, profile, number) = (failure.line.era, failure.line.any_profile(), outcome.seed);
+    let (era, profile, number) = (failure.line.era, failure.line.profile, outcome.seed);
     let mut scenario = titled(outcome, failure);
     // Replace the `trial replay` command, which would generate a different scenario.
     scenario.about[0] = format!("Found by trial {number} of a guided search with the profile {profile}.");
-    found.write(&format!("{era}-{profile}-guided-{number}"), &scenario)
+    found.save(&format!("{era}-{profile}-guided-{number}"), &scenario)
 }

@@ -1,5 +1,5 @@
-//! `trial museum`: prints the bug catalogue from a results file. It can also run more trials (random test runs) and add
-//! their results to that file.
+//! `trial museum`: prints the bug catalogue from a results file. It can also run more trials and add their results to
+//! that file.
 
 use super::args::{Museum as Arguments, MuseumFormat};
 use super::jobs::{Jobs, Meter, in_parallel, timed};
@@ -8,10 +8,10 @@ use super::{Outcome, interrupt};
 use crate::scenarios::builtin;
 use crate::scenarios::eras;
 use crate::scenarios::problem::Problem;
-use crate::search::catalogue::category::Wing;
+use crate::search::catalogue::category::BugCategory;
 use crate::search::catalogue::fingerprint::fingerprint;
 use crate::search::catalogue::flaws::{FLAWS, Flaw};
-use crate::search::catalogue::planted::{found_by, mutations, wing_of};
+use crate::search::catalogue::planted::{category_of, found_by, mutations};
 use crate::search::catalogue::results_file::{Catch, Mutation, ResultsFile, Shrunk};
 use crate::search::catalogue::table::Museum;
 use crate::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
@@ -39,7 +39,8 @@ const TRIES: u64 = 100_000;
 pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
     let asked = arguments.era.iter().map(|era| Ok(eras::read(era)?.release));
     let asked: Vec<Release> = asked.collect::<Result<_, Problem>>()?;
-    let wings: Vec<Wing> = arguments.wing.map_or(Wing::ALL.to_vec(), |wing| vec![wing]);
+    let categories: Vec<BugCategory> =
+        arguments.wing.map_or(BugCategory::ALL.to_vec(), |category| vec![category]);
     let works = arguments.trials.is_some() || arguments.shrink.is_some();
     if arguments.planted && arguments.trials.is_none() {
         return Err(Problem::new(
@@ -53,7 +54,7 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         ));
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
-    let mut book = match file.exists() {
+    let mut stored = match file.exists() {
         false if arguments.file.is_none() => ResultsFile::carried(),
         false if works => ResultsFile::default(),
         true if works && is_stream(file) => ResultsFile::default(),
@@ -62,52 +63,64 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     let mut session =
         Session { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
     if works {
-        let is_asked = |wing: Wing, rung: Release| {
-            asked.is_empty() || asked.iter().any(|release| wing.rung_of(*release) == Some(rung))
+        let is_asked = |category: BugCategory, tested: Release| {
+            asked.is_empty()
+                || asked.iter().any(|release| category.tested_release_of(*release) == Some(tested))
         };
-        let all = wings.iter().flat_map(|wing| wing.rungs().into_iter().map(|rung| (*wing, rung)));
-        let wanted: Vec<(Wing, Release)> = all.filter(|(wing, rung)| is_asked(*wing, *rung)).collect();
-        let is_not_covered = |release: &&Release| wings.iter().all(|wing| wing.rung_of(**release).is_none());
-        if let (Some(release), [category]) = (asked.iter().find(is_not_covered), &wings[..]) {
+        let all = categories
+            .iter()
+            .flat_map(|category| category.tested_releases().into_iter().map(|release| (*category, release)));
+        let wanted: Vec<(BugCategory, Release)> =
+            all.filter(|(category, release)| is_asked(*category, *release)).collect();
+        let is_not_covered = |release: &&Release| {
+            categories.iter().all(|category| category.tested_release_of(**release).is_none())
+        };
+        if let (Some(release), [category]) = (asked.iter().find(is_not_covered), &categories[..]) {
             let (oldest, newest) = (category.releases()[0], category.newest());
             return Err(Problem::new(format!(
                 "the bug category `{category}` does not cover release {release} of Kafka"
             ))
             .help(format!("expected a release from {oldest} to {newest}")));
         }
-        // Refuse to replace the results of many random test runs with the results of fewer. This check is needed only
-        // if the results file exists, because otherwise nothing is overwritten.
+        // Refuse to replace the results of many trials with the results of fewer. This check is needed only if the
+        // results file exists, because otherwise nothing is overwritten.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
-            session.check_no_trials_are_lost(&book, &wanted, trials as u64)?;
+            session.check_no_trials_are_lost(&stored, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
             // Of consecutive Kafka releases that behave alike for a category of bugs, only the newest is tested. With
             // `--anew`, remove stored results for the untested releases, but only within the categories and releases
             // that the user selected.
-            book.rungs.retain(|rung| {
-                let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
-                let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
-                !is_covered || rung.wing.rung_of(release) == Some(release)
+            stored.rungs.retain(|results| {
+                let Ok(Era { release, .. }) = Era::parse(&results.era) else { return true };
+                let is_covered =
+                    categories.contains(&results.wing) && (asked.is_empty() || asked.contains(&release));
+                !is_covered || results.wing.tested_release_of(release) == Some(release)
             });
         }
-        // Save the results file once at the start, so that an unwritable file is reported before any test run starts.
-        session.save(&book)?;
-        book.version = env!("CARGO_PKG_VERSION").to_owned();
+        // Save the results file once at the start, so that an unwritable file is reported before any trial starts.
+        session.save(&stored)?;
+        stored.version = env!("CARGO_PKG_VERSION").to_owned();
         if let Some(trials) = arguments.trials {
             if arguments.planted {
-                session.plant(&mut book, trials)?;
+                session.plant(&mut stored, trials)?;
             } else {
-                wanted.iter().try_for_each(|rung| session.explore(&mut book, *rung, trials, out))?;
+                wanted.iter().try_for_each(|at| session.explore(&mut stored, *at, trials, out))?;
             }
         }
         if let Some(budget) = arguments.shrink {
-            session.shrink(&mut book, &wanted, budget)?;
+            session.shrink(&mut stored, &wanted, budget)?;
         }
-        book.write(file)?;
+        stored.write(file)?;
     }
-    let eras = book.rungs.iter().filter_map(|rung| Era::parse(&rung.era).ok().map(|era| (era.release, rung)));
-    let stale = eras.filter(|(release, rung)| session.fingerprint(rung.wing, *release) != rung.fingerprint);
-    let museum = Museum { stale: stale.map(|(release, rung)| (rung.wing, release)).collect(), book: &book };
+    let eras = stored
+        .rungs
+        .iter()
+        .filter_map(|results| Era::parse(&results.era).ok().map(|era| (era.release, results)));
+    let stale =
+        eras.filter(|(release, results)| session.fingerprint(results.wing, *release) != results.fingerprint);
+    let museum =
+        Museum { stale: stale.map(|(release, results)| (results.wing, release)).collect(), book: &stored };
     match arguments.format {
         MuseumFormat::Text => out.text(&museum.text()),
         MuseumFormat::Markdown => out.text(&museum.markdown()),
@@ -118,10 +131,10 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     if session.stopped() {
         out.error(&format!("{}\n", interrupt::message(session.done, None)));
     }
-    // The command fails if a random test run failed with no known cause. `--planted` adds bugs on purpose, to test the
-    // search. Only with that option does a missed bug also make the command fail.
-    let is_bad = book.rungs.iter().any(|rung| rung.unattributed > 0)
-        || arguments.planted && book.planted.iter().any(|mutation| mutation.found.is_none());
+    // The command fails if a trial failed with no known cause. `--planted` adds bugs on purpose, to test the search.
+    // Only with that option does a missed bug also make the command fail.
+    let is_bad = stored.rungs.iter().any(|results| results.unattributed > 0)
+        || arguments.planted && stored.planted.iter().any(|mutation| mutation.found.is_none());
     Ok(match session.stopped() {
         _ if is_bad => Outcome::Differs,
         true => Outcome::Interrupted,
@@ -132,30 +145,30 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
 /// The state of one `trial museum` command.
 struct Session<'a> {
     arguments: &'a Arguments,
-    /// The path of the file that stores the results of the random test runs.
+    /// The path of the file that stores the results of the trials.
     file: &'a Path,
     stop: &'static AtomicBool,
-    fingerprints: BTreeMap<(Wing, Release), String>,
-    /// The number of trials (random test runs) that this command has run.
+    fingerprints: BTreeMap<(BugCategory, Release), String>,
+    /// The number of trials that this command has run.
     done: u64,
 }
 
 impl Session<'_> {
-    fn fingerprint(&mut self, wing: Wing, release: Release) -> String {
-        self.fingerprints.entry((wing, release)).or_insert_with(|| fingerprint(wing, release)).clone()
+    fn fingerprint(&mut self, category: BugCategory, release: Release) -> String {
+        self.fingerprints.entry((category, release)).or_insert_with(|| fingerprint(category, release)).clone()
     }
 
-    /// Saves the counts of the random test runs so far to the results file. If that file is a pipe or a device, it
-    /// cannot be rewritten, so only the final counts are written.
-    fn save(&self, book: &ResultsFile) -> Result<(), Problem> {
-        if is_stream(self.file) { Ok(()) } else { book.write(self.file) }
+    /// Saves the counts of the trials so far to the results file. If that file is a pipe or a device, it cannot be
+    /// rewritten, so only the final counts are written.
+    fn save(&self, stored: &ResultsFile) -> Result<(), Problem> {
+        if is_stream(self.file) { Ok(()) } else { stored.write(self.file) }
     }
 
     fn stopped(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Checks that `trial museum` will not replace the results of many random test runs with the results of fewer.
+    /// Checks that `trial museum` will not replace the results of many trials with the results of fewer.
     ///
     /// New results are normally added to those in the results file. They replace the stored results only if those came
     /// from a simulator version that behaves differently.
@@ -164,29 +177,33 @@ impl Session<'_> {
     /// If more runs would be discarded than added, and `--anew` is not given.
     fn check_no_trials_are_lost(
         &mut self,
-        book: &ResultsFile,
-        wanted: &[(Wing, Release)],
+        stored: &ResultsFile,
+        wanted: &[(BugCategory, Release)],
         trials: u64,
     ) -> Result<(), Problem> {
-        let all: Vec<(&str, (Wing, Release), u64, &str)> = match self.arguments.planted {
+        let all: Vec<(&str, (BugCategory, Release), u64, &str)> = match self.arguments.planted {
             true => {
                 let asked = self.arguments.wing;
-                let planted = book.planted.iter().map(|known| (known, wing_of(&known.mutation)));
-                let planted = planted.filter(|(_, wing)| asked.is_none_or(|asked| asked == *wing));
-                let planted = planted.map(|(known, wing)| {
-                    (&*known.mutation, (wing, wing.newest()), known.trials, &*known.fingerprint)
+                let planted = stored.planted.iter().map(|known| (known, category_of(&known.mutation)));
+                let planted = planted.filter(|(_, category)| asked.is_none_or(|asked| asked == *category));
+                let planted = planted.map(|(known, category)| {
+                    (&*known.mutation, (category, category.newest()), known.trials, &*known.fingerprint)
                 });
                 planted.collect()
             }
             false => {
-                let rungs = wanted.iter().filter_map(|at| Some((*at, book.rung(at.0, at.1)?)));
-                rungs.map(|(at, rung)| (&*rung.era, at, rung.trials, &*rung.fingerprint)).collect()
+                let results = wanted.iter().filter_map(|at| Some((*at, stored.results(at.0, at.1)?)));
+                results
+                    .map(|(at, results)| (&*results.era, at, results.trials, &*results.fingerprint))
+                    .collect()
             }
         };
         let fewer: Vec<(&str, u64)> = all
             .into_iter()
-            .filter(|(_, (wing, release), before, fingerprint)| {
-                !self.arguments.anew && *before > trials && self.fingerprint(*wing, *release) != *fingerprint
+            .filter(|(_, (category, release), before, fingerprint)| {
+                !self.arguments.anew
+                    && *before > trials
+                    && self.fingerprint(*category, *release) != *fingerprint
             })
             .map(|(name, _, before, _)| (name, before))
             .collect();
@@ -212,91 +229,94 @@ impl Session<'_> {
         )))
     }
 
-    /// Runs `trials` more random tests for one category of bugs in one Kafka release, and adds their outcomes to the
-    /// results file.
+    /// Runs `trials` more trials for one category of bugs in one Kafka release, and adds their outcomes to the results
+    /// file.
     fn explore(
         &mut self,
-        book: &mut ResultsFile,
-        (wing, release): (Wing, Release),
+        stored: &mut ResultsFile,
+        (category, release): (BugCategory, Release),
         trials: usize,
         out: &mut Out,
     ) -> Result<(), Problem> {
         if self.stopped() {
             return Ok(());
         }
-        let fingerprint = self.fingerprint(wing, release);
-        let (rung, was_stale) = book.continued(wing, release, &fingerprint);
+        let fingerprint = self.fingerprint(category, release);
+        let (results, was_stale) = stored.continued(category, release, &fingerprint);
         if was_stale && self.arguments.format == MuseumFormat::Text {
             out.line(&format!(
                 "Kafka {release}: the stored results are from another simulator version; counting restarts from zero"
             ));
         }
-        try_again(rung, release);
-        let from = rung.trials;
+        try_again(results, release);
+        let from = results.trials;
         let jobs =
             Jobs { count: trials, threads: self.arguments.workers.jobs, at_most: None, stop: self.stop };
         let (mut saved, mut done) = (Duration::ZERO, 0);
         let mut failed = None;
         in_parallel(
             &jobs,
-            |index| timed(|| trial(wing, release, from + index as u64)),
+            |index| timed(|| trial(category, release, from + index as u64)),
             |(outcome, took), bar| {
                 done += 1;
-                let (rung, _) = book.continued(wing, release, &fingerprint);
-                take(rung, &outcome, took.as_micros() as u64);
+                let (results, _) = stored.continued(category, release, &fingerprint);
+                take(results, &outcome, took.as_micros() as u64);
                 bar.set_message(format!(
-                    "Kafka {release}, bug category {category}: {failed_runs} random runs failed, \
+                    "Kafka {release}, bug category {category}: {failed_runs} trials failed, \
                      {unexplained_runs} of them with no known cause",
-                    category = wing,
-                    failed_runs = rung.failing,
-                    unexplained_runs = rung.unattributed
+                    failed_runs = results.failing,
+                    unexplained_runs = results.unattributed
                 ));
                 if bar.elapsed() > saved + SAVE {
                     saved = bar.elapsed();
-                    failed = self.save(book).err();
+                    failed = self.save(stored).err();
                 }
                 failed.is_none()
             },
         );
         self.done += done;
         failed.map_or(Ok(()), Err)?;
-        self.save(book)
+        self.save(stored)
     }
 
-    /// Creates a minimal scenario for each bug that the random test runs have found, unless the bug already has one.
-    /// The scenario is made by shrinking a run that failed because of the bug.
+    /// Creates a minimal scenario for each bug that the trials have found, unless the bug already has one. The scenario
+    /// is made by shrinking a run that failed because of the bug.
     fn shrink(
         &mut self,
-        book: &mut ResultsFile,
-        rungs: &[(Wing, Release)],
+        stored: &mut ResultsFile,
+        wanted: &[(BugCategory, Release)],
         budget: Duration,
     ) -> Result<(), Problem> {
         for flaw in FLAWS {
-            let ((with, _), wing) = (flaw.seen_in(book), flaw.wing());
-            let is_new = |book: &ResultsFile| {
-                let found = book.rung(wing, with).and_then(|rung| rung.find(&flaw.key()));
+            let ((with, _), category) = (flaw.seen_in(stored), flaw.category());
+            let is_new = |stored: &ResultsFile| {
+                let found = stored.results(category, with).and_then(|results| results.find(&flaw.key()));
                 found.is_some_and(|found| found.shrunk.is_none())
             };
-            let is_fresh = |session: &mut Self, book: &ResultsFile| {
-                let fingerprint = session.fingerprint(wing, with);
-                book.rung(wing, with).is_some_and(|rung| rung.fingerprint == fingerprint)
+            let is_fresh = |session: &mut Self, stored: &ResultsFile| {
+                let fingerprint = session.fingerprint(category, with);
+                stored.results(category, with).is_some_and(|results| results.fingerprint == fingerprint)
             };
-            if self.stopped() || !rungs.contains(&(wing, with)) || !is_new(book) || !is_fresh(self, book) {
+            if self.stopped()
+                || !wanted.contains(&(category, with))
+                || !is_new(stored)
+                || !is_fresh(self, stored)
+            {
                 continue;
             }
-            let shrunk = self.shrunk(book, flaw, with, budget);
-            let fingerprint = self.fingerprint(wing, with);
-            book.continued(wing, with, &fingerprint).0.find_mut(&flaw.key()).shrunk = shrunk;
-            self.save(book)?;
+            let shrunk = self.shrunk(stored, flaw, with, budget);
+            let fingerprint = self.fingerprint(category, with);
+            stored.continued(category, with, &fingerprint).0.find_mut(&flaw.key()).shrunk = shrunk;
+            self.save(stored)?;
         }
         Ok(())
     }
 
-    fn shrunk(&self, book: &ResultsFile, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
-        let wing = flaw.wing();
-        let found = book
-            .rung(wing, with)
-            .and_then(|rung| rung.find(&flaw.key()))
+    fn shrunk(&self, stored: &ResultsFile, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
+        let category = flaw.category();
+        let found = stored
+            .results(category, with)
+            .and_then(|results| results.find(&flaw.key()))
             .expect("the bug was found in this release");
         let mut places: Vec<Place> = Vec::new();
         for (profile, bases) in found.first.iter().enumerate() {
@@ -305,7 +325,7 @@ impl Session<'_> {
         }
         places.sort_by_key(|place| (place.number, place.profile, place.base));
         places.into_iter().take(ATTEMPTS).find_map(|place| {
-            let question = question(with, wing.profiles()[place.profile]);
+            let question = question(with, category.fault_profiles()[place.profile]);
             let outcome = question.attributed_trial(place.seed());
             let failing = outcome.failure?;
             let attribution = failing.attribution?;
@@ -333,19 +353,20 @@ impl Session<'_> {
         })
     }
 
-    /// Adds one bug at a time to the simulated Kafka, and runs random tests until one of them finds the bug. `trials`
-    /// is the maximum number of runs per bug.
-    fn plant(&mut self, book: &mut ResultsFile, trials: usize) -> Result<(), Problem> {
+    /// Adds one bug at a time to the simulated Kafka, and runs trials until one of them finds the bug. `trials` is the
+    /// maximum number of runs per bug.
+    fn plant(&mut self, stored: &mut ResultsFile, trials: usize) -> Result<(), Problem> {
         let asked = self.arguments.wing;
-        for planted in mutations().into_iter().filter(|planted| asked.is_none_or(|wing| wing == planted.wing))
+        for planted in
+            mutations().into_iter().filter(|planted| asked.is_none_or(|category| category == planted.wing))
         {
             if self.stopped() {
                 break;
             }
             let (value, release) = (planted.value, planted.wing.newest());
             let fingerprint = self.fingerprint(planted.wing, release);
-            let known = book.planted.iter().position(|known| known.mutation == value.name);
-            let known = known.map(|place| book.planted.remove(place));
+            let known = stored.planted.iter().position(|known| known.mutation == value.name);
+            let known = known.map(|place| stored.planted.remove(place));
             let fresh = known.filter(|known| known.fingerprint == fingerprint);
             let mut mutation = fresh.unwrap_or_else(|| Mutation {
                 mutation: value.name.to_owned(),
@@ -377,8 +398,8 @@ impl Session<'_> {
                 );
             }
             self.done += mutation.trials - from;
-            book.planted.push(mutation);
-            self.save(book)?;
+            stored.planted.push(mutation);
+            self.save(stored)?;
         }
         Ok(())
     }

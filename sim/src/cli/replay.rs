@@ -1,7 +1,6 @@
-//! `trial replay`: reruns a failing trial (random test run) and prints the events before the violation. The input is
-//! the trial's scenario file, or the line that `trial explore` printed for it. The rerun has the same hash and the same
-//! violation as the original run. If the failure does not occur, the module `reproduce` reports that and tries other
-//! seeds.
+//! `trial replay`: reruns a failing trial and prints the events before the violation. The input is the trial's scenario
+//! file, or the line that `trial explore` printed for it. The rerun has the same hash and the same violation as the
+//! original run. If the failure does not occur, the module `reproduce` reports that and tries other seeds.
 
 use super::Outcome;
 use super::args::{Format, Replay};
@@ -42,29 +41,34 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     }
     check_properties(&arguments.property)?;
     let mut properties = arguments.property.clone();
-    let (ready, expected, recorded) = if line::is_line(&arguments.what) {
+    let (validated, expected, recorded) = if line::is_line(&arguments.what) {
         let mut asked = line::read(&arguments.what)?;
         let recorded = Recorded::of_line(&asked, &arguments.what);
         properties.append(&mut asked.question.properties);
-        let (ready, expected) = from_line(&asked)?;
-        (ready, expected, recorded)
+        let (validated, expected) = from_line(&asked)?;
+        (validated, expected, recorded)
     } else {
-        let ready = parse::read(Path::new(&arguments.what[0]), None, &[])?;
-        out.notes(&ready);
-        let recorded = Recorded::of_file(&ready);
-        (ready, None, recorded)
+        let validated = parse::read(Path::new(&arguments.what[0]), None, &[])?;
+        out.notes(&validated);
+        let recorded = Recorded::of_file(&validated);
+        (validated, None, recorded)
     };
-    out.warnings(&ready.warnings());
-    let (ready, expected, recorded) = match arguments.seed.filter(|seed| *seed != seed_of(&ready, None)) {
-        Some(seed) => (ValidScenario::of(with_seed(&ready, seed)?.1, &ready.parsed.source.name)?, None, None),
-        None => (ready, expected, recorded),
+    out.warnings(&validated.warnings());
+    let (validated, expected, recorded) = match arguments
+        .seed
+        .filter(|seed| *seed != seed_of(&validated, None))
+    {
+        Some(seed) => {
+            (ValidScenario::of(with_seed(&validated, seed)?.1, &validated.parsed.source.name)?, None, None)
+        }
+        None => (validated, expected, recorded),
     };
-    let (era, seed) = (first_era(&ready), seed_of(&ready, None));
+    let (era, seed) = (first_era(&validated), seed_of(&validated, None));
     let run = |record: bool, until: Option<u64>| -> Result<RunResult, Problem> {
         // If `until` is given, stop the simulation after the event with that number, once the correctness checks for
         // that event have run.
         let mut onlooker = |world: &World| until.is_none_or(|event| world.events() <= event);
-        Ok(run_watched(&ready, era, seed, record, &mut onlooker)?)
+        Ok(run_watched(&validated, era, seed, record, &mut onlooker)?)
     };
     let result = run(false, None)?;
     if let Some(hash) = expected {
@@ -79,21 +83,21 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
             last_event = result.events
         )));
     }
-    // By default, `trial replay` stops at the first violation of a correctness property. If the user named specific
-    // properties, only their violations count.
+    // By default, `trial replay` stops at the first violation of a property. If the user named specific properties,
+    // only their violations count.
     let is_asked = |violation: &&Violation| {
         properties.is_empty() || properties.iter().any(|name| name == violation.property)
     };
     let first = result.violations.iter().find(is_asked);
-    out.line(&identity(&ready, era, seed));
+    out.line(&identity(&validated, era, seed));
     let until = arguments.until.or_else(|| first.map(|violation| violation.event.0));
     let recorded_run = run(true, until)?;
     if let Some(folder) = &arguments.disks {
-        Disks::prepare(folder, false, out)?.write(&ready, era, seed, &recorded_run.world)?;
+        Disks::prepare(folder, false, out)?.write(&validated, era, seed, &recorded_run.world)?;
     }
     let color = out.color();
     let story = if until.is_some() { report::story_until } else { report::story };
-    print_story(&story(&ready, &recorded_run, arguments.zoom, color), arguments, out);
+    print_story(&story(&validated, &recorded_run, arguments.zoom, color), arguments, out);
     out.line("");
     // If the user asked with `--until` to stop the run at an event, leave out the property violations that come after
     // that event. Otherwise print all violations.
@@ -124,7 +128,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
         run_result = report::in_full(&result),
     ));
     let is_lost =
-        recorded.is_some_and(|recorded| recorded.report_if_lost(&ready, &result, &arguments.what, out));
+        recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
     Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
 }
 
@@ -132,13 +136,13 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
 /// with only the steps that were executed. Also returns the run's hash, for checking that the returned scenario repeats
 /// the run exactly.
 pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem> {
-    let (drawn, ready) = asked.plan_of_its_time();
-    asked.check_plan(plan::hash(&drawn.scenario))?;
-    let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
+    let (generated, validated) = asked.generate();
+    asked.check_plan(plan::hash(&generated.scenario))?;
+    let (result, realised) = realise_to_its_end(&validated, asked.seed, &mut || (), &mut |_: &World| true);
     // Return no hash if the run was cut off for being too long. A run of the returned scenario is not cut off, so it
     // would last longer and have a different hash.
     let expected = result.unmet.is_none().then_some(result.hash);
-    let name = format!("{}-{}-{}", asked.question.era, asked.question.any_profile(), asked.seed);
+    let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
     Ok((ValidScenario::of(realised, &name)?, expected))
 }
 

@@ -19,12 +19,12 @@ use std::path::PathBuf;
 `trial explore --part` splits a search for failures into parts. `trial sum` combines the results of the finished \
 parts, and lists the unfinished parts. It prints each kind of failure once, with its shortest failing scenario. It \
 rejects parts of another search, or of another version of Trial.
-Exit codes: 0 no random run fails, 1 a random run fails, 2 a part is missing, or bad input.")]
+Exit codes: 0 no trial fails, 1 a trial fails, 2 a part is missing, or bad input.")]
 pub struct Sum {
     /// The directory with the partial results, as given to `trial explore --part … --found DIRECTORY`.
     #[arg(value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
-    /// Also print a coverage report: what occurred in the trials (random test runs), and what never did.
+    /// Also print a coverage report: what occurred in the trials, and what never did.
     #[arg(long)]
     pub coverage: bool,
     /// The output format: text, or one JSON object.
@@ -34,9 +34,9 @@ pub struct Sum {
 
 /// Runs `trial sum`.
 pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
-    let (sum, figures) = parts::Sum::with_figures(&arguments.found)?;
+    let (sum, figures) = parts::Sum::of(&arguments.found)?;
     let parts::Sum { search, summary, millis, longest_millis, missing } = &sum;
-    let (question, parts) = (search.question()?, search.parts);
+    let (question, parts) = (search.to_question()?, search.parts);
     match arguments.format {
         Format::Json => {
             let mut all = report::summary_json(&question, summary, *millis);
@@ -62,7 +62,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
             ));
             out.text(&report::summary_with(&figures, summary, *millis));
             if arguments.coverage {
-                out.text(&report::coverage(&question, &summary.coverage));
+                out.text(&report::coverage(&question.kinds(), &summary.coverage));
             }
             if summary.failing > 0 {
                 out.line(&format!(
@@ -73,7 +73,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
         }
     }
     if let Some(first) = missing.first() {
-        let numbers = sum.missing_in_words();
+        let numbers = parts::as_ranges(missing);
         let message = if missing.len() == 1 {
             format!("the `trial explore` search is incomplete: part {numbers} of {parts} is missing")
         } else {

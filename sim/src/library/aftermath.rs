@@ -7,6 +7,8 @@
 //!
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
+use crate::compat::convert::Convert;
+use crate::compat::shrink::Shrunk;
 use crate::observers::trace::Zoom;
 use crate::observers::trace::layout::{PAGE, wrapped};
 use crate::scenarios::file::Scenario;
@@ -16,7 +18,7 @@ use crate::scenarios::run::{run_watched, seed_of};
 use crate::scenarios::validate::ValidScenario;
 use crate::search::explore::found::Found;
 use crate::search::processors::Processors;
-use crate::search::shrink::{Order, Shrunk, shrink};
+use crate::search::shrink::{Order, shrink};
 use crate::search::why::case::Case;
 use crate::search::why::failure::Failure;
 use crate::simulation::World;
@@ -73,8 +75,8 @@ pub(super) use failing;
 
 /// The reason why a simulation that a Rust test started did not pass.
 pub enum Failed {
-    /// The Rust test passed an invalid parameter to Trial: an unknown fault profile, Kafka release or property, or a
-    /// file that is not a scenario.
+    /// The Rust test passed an invalid parameter to Trial: an unknown profile, Kafka release or property, or a file
+    /// that is not a scenario.
     BadInput(Box<Problem>),
     /// One of the simulation runs that the Rust test started has failed.
     Run(Box<Finding>),
@@ -103,7 +105,7 @@ impl std::error::Error for Failed {}
 /// same way. Its `Display` text is the panic message of `check()`.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// The names of the checks that the run failed. These are usually correctness properties, such as `acked-durable`.
+    /// The names of the checks that the run failed. These are usually properties, such as `acked-durable`.
     pub fails_by: Vec<String>,
     /// The seed of the run.
     pub seed: u64,
@@ -112,17 +114,17 @@ pub struct Finding {
     /// The `trial` command line that reproduces the failed run.
     pub line: String,
     /// The scenario of the failed run. Its expected result (`verdicts`) is set to the result that the run actually had.
-    pub scenario: Scenario,
+    pub scenario: crate::compat::scenario::file::Scenario,
     /// The smallest scenario with the same failure that the shrinker found within its limit of attempts.
     pub shrunk: Option<Box<Shrunk>>,
     /// The scenario files that were written for this failure.
     pub files: Vec<PathBuf>,
-    told: String,
+    text: String,
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.told)
+        f.write_str(&self.text)
     }
 }
 
@@ -144,8 +146,8 @@ pub(super) struct FailedRun {
     /// The failure, such as a violated property, that each smaller version of the scenario must reproduce during
     /// shrinking. `None` selects the run's most severe failure.
     pub failure: Option<Failure>,
-    /// Whether to search for a smaller scenario that fails in the same way. The search needs a violated correctness
-    /// property or lost records. A loss counts even if the settings or the injected faults permit it.
+    /// Whether to search for a smaller scenario that fails in the same way. The search needs a violated property or
+    /// lost records. A loss counts even if the settings or the injected faults permit it.
     pub can_shrink: bool,
 }
 
@@ -177,7 +179,7 @@ impl Aftermath {
         let mut keep = |name: &str, scenario: &Scenario, notes: &mut Vec<String>| {
             let written = found.as_ref().map_err(|problem| problem.what.clone());
             let written =
-                written.and_then(|found| found.write(name, scenario).map_err(|problem| problem.to_string()));
+                written.and_then(|found| found.save(name, scenario).map_err(|problem| problem.to_string()));
             match written {
                 Ok(file) => files.push(file),
                 Err(problem) if notes.contains(&problem) => {}
@@ -225,7 +227,7 @@ impl Aftermath {
             }
             None => heading,
         };
-        let mut told = format!(
+        let mut text = format!(
             "{heading}\n\n  {replay_command}\n  to repeat the run from this test, set TRIAL_SEED={seed}\n",
             replay_command = line
         );
@@ -234,37 +236,38 @@ impl Aftermath {
                 Some(_) => "the last events of the shrunk scenario's run",
                 None => "the last events of the failed run",
             };
-            told += &format!("\n{title}:\n{moments}");
+            text += &format!("\n{title}:\n{moments}");
         }
-        told.push('\n');
+        text.push('\n');
         let paths = files.iter().map(|file| file.display());
         notes.extend(paths.map(|path| format!("scenario written to {path}")));
         for note in notes.iter().flat_map(|note| wrapped(note, PAGE)) {
-            told += &format!("{note}\n");
+            text += &format!("{note}\n");
         }
-        Finding { fails_by, seed, hash, line, scenario, shrunk, files, told }
+        let (scenario, shrunk) = Convert::from_working((scenario, shrunk));
+        Finding { fails_by, seed, hash, line, scenario, shrunk, files, text }
     }
 }
 
 /// Reruns the scenario, and returns the last lines of its printed event log up to the first violation. Returns an empty
 /// string if the scenario cannot be rerun.
 fn last_moments(scenario: &Scenario, era: &Era) -> String {
-    let Ok(ready) = ValidScenario::of(scenario.clone(), "found") else { return String::new() };
-    let Some(era) = ready.eras.iter().find(|known| known.release == era.release) else {
+    let Ok(validated) = ValidScenario::of(scenario.clone(), "found") else { return String::new() };
+    let Some(era) = validated.eras.iter().find(|known| known.release == era.release) else {
         return String::new();
     };
-    let seed = seed_of(&ready, None);
+    let seed = seed_of(&validated, None);
     let mut first = None;
-    let mut look = |world: &World| {
+    let mut observe = |world: &World| {
         first = world.checks.violations().first().map(|violation| violation.event.0);
         first.is_none()
     };
-    if run_watched(&ready, era, seed, false, &mut look).is_err() {
+    if run_watched(&validated, era, seed, false, &mut observe).is_err() {
         return String::new();
     }
     let mut until = |world: &World| first.is_none_or(|event| world.events() <= event);
-    let Ok(told) = run_watched(&ready, era, seed, true, &mut until) else { return String::new() };
-    let story = report::story(&ready, &told, Zoom::Story, false);
+    let Ok(result) = run_watched(&validated, era, seed, true, &mut until) else { return String::new() };
+    let story = report::story(&validated, &result, Zoom::Story, false);
     // Keep only the events from the run's printed output. Leave out the table that follows them, which lists the final
     // state of every record.
     let lines: Vec<&str> = story.lines().take_while(|line| !line.starts_with("── audit")).collect();

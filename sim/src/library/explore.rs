@@ -3,12 +3,15 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
+use crate::compat::convert::Convert;
+use crate::compat::explore::search::Summary;
+use crate::compat::explore::trial as released;
 use crate::scenarios::eras::{self, Override};
 use crate::scenarios::given::Given;
 use crate::scenarios::problem::Problem;
 use crate::search::explore::base_cluster::{BaseCluster, Own};
 use crate::search::explore::found::{name, replay_line, titled};
-use crate::search::explore::search::{FIRST_SEED, Summary};
+use crate::search::explore::search::FIRST_SEED;
 use crate::search::explore::trial::{Outcome, Question};
 use crate::search::processors::Processors;
 use crate::search::why::executor::Executor;
@@ -17,10 +20,10 @@ use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-/// The maximum number of random test runs that are started together, to execute in parallel.
+/// The maximum number of trials that are started together, to execute in parallel.
 const AT_ONCE: u64 = 16;
 
-/// The default number of random test runs.
+/// The default number of trials.
 const TRIALS: u64 = 100;
 
 /// A builder for a test that runs randomly generated scenarios: see [`crate::explore()`].
@@ -39,14 +42,14 @@ pub struct ExploreCheck {
     aftermath: Aftermath,
 }
 
-/// The results of all random test runs.
+/// The results of all trials.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Statistics of all the random test runs: how often each correctness property was violated, the data losses that
-    /// Kafka's settings permit, and the test coverage.
+    /// Statistics of all the trials: how often each property was violated, the data losses that Kafka's settings
+    /// permit, and the test coverage.
     pub summary: Summary,
-    /// The random test runs that failed, each with a scenario that contains the steps that actually ran.
-    pub failing: Vec<Outcome>,
+    /// The trials that failed, each with a scenario that contains the steps that actually ran.
+    pub failing: Vec<released::Outcome>,
 }
 
 impl ExploreCheck {
@@ -71,15 +74,14 @@ impl ExploreCheck {
         self
     }
 
-    /// Overrides one rule, that is, one behaviour that differs between Kafka releases. `trial eras --list` lists the
-    /// rules.
+    /// Overrides one rule. `trial eras --list` lists the rules.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
         self
     }
 
-    /// Restricts the test to the named correctness property: a random test run then fails only if it violates that
-    /// property. Call this several times to select several properties.
+    /// Restricts the test to the named property: a trial then fails only if it violates that property. Call this
+    /// several times to select several properties.
     pub fn property(mut self, property: &str) -> Self {
         self.properties.push(property.to_owned());
         self
@@ -106,14 +108,13 @@ impl ExploreCheck {
         self
     }
 
-    /// Sets the number of random test runs. The default is 100.
+    /// Sets the number of trials. The default is 100.
     pub fn trials(mut self, trials: u64) -> Self {
         self.trials = trials;
         self
     }
 
-    /// Sets the seed of the first random test run; later runs use the following seeds. The default is 1, as in `trial
-    /// explore`.
+    /// Sets the seed of the first trial; later runs use the following seeds. The default is 1, as in `trial explore`.
     pub fn from_seed(mut self, seed: u64) -> Self {
         self.from_seed = seed;
         self
@@ -121,8 +122,8 @@ impl ExploreCheck {
 
     failing!(known_flaws);
 
-    /// Runs random tests until one fails. If none fails, returns the summary, which also counts the runs that hit known
-    /// Kafka bugs.
+    /// Runs trials until one fails. If none fails, returns the summary, which also counts the runs that hit known Kafka
+    /// bugs.
     ///
     /// # Errors
     /// Returns the first failing run, after its scenario was shrunk and written to a file. Also returns an error if a
@@ -136,7 +137,7 @@ impl ExploreCheck {
         };
         let mut failed = None;
         self.each(&question, seeds, &judge, &mut |outcome| {
-            summary.take(&outcome);
+            summary.take(&Convert::from_working(outcome.clone()));
             if !outcome.is_only_known() {
                 failed = self.finding(&question, &summary, &outcome);
             }
@@ -145,7 +146,7 @@ impl ExploreCheck {
         failed.map_or(Ok(summary), |finding| Err(Failed::Run(Box::new(finding))))
     }
 
-    /// Runs all random tests, even after a failure. No failing scenario is shrunk or written to a file.
+    /// Runs all trials, even after a failure. No failing scenario is shrunk or written to a file.
     ///
     /// # Errors
     /// If a parameter that was set on this builder is invalid.
@@ -153,6 +154,7 @@ impl ExploreCheck {
         let (question, seeds) = self.asked()?;
         let mut report = Report { summary: Summary::default(), failing: Vec::new() };
         self.each(&question, seeds, &|seed| question.trial(seed), &mut |outcome| {
+            let outcome = released::Outcome::from_working(outcome);
             report.summary.take(&outcome);
             if outcome.fails() {
                 report.failing.push(outcome);
@@ -162,8 +164,8 @@ impl ExploreCheck {
         Ok(report)
     }
 
-    /// Validates the parameters that the user set on this builder. Returns the parameters for generating the random
-    /// test runs, and their range of seeds.
+    /// Validates the parameters that the user set on this builder. Returns the parameters for generating the trials,
+    /// and their range of seeds.
     fn asked(&self) -> Result<(Question, RangeInclusive<u64>), Problem> {
         let era = self.era.clone().unwrap_or_else(super::newest_era);
         let question = self.question(&era).map_err(|problem| self.aftermath.bad_input(problem))?;
@@ -185,13 +187,12 @@ impl ExploreCheck {
     fn question(&self, era: &str) -> Result<Question, Problem> {
         let question = Question::read(era, &self.rules, &self.profile, &self.properties)?;
         let file = self.cluster.as_ref().map(|file| file.display().to_string());
-        let cluster =
-            file.map(|file| Own::read_for(&file, &eras::read(era)?, question.any_profile())).transpose()?;
+        let cluster = file.map(|file| Own::read(&file, &eras::read(era)?, question.profile)).transpose()?;
         question.on(BaseCluster { cluster, set: self.settings.clone() })
     }
 
-    /// Runs one random test for each seed, in parallel. Passes the outcomes to the callback `take` in seed order, and
-    /// stops when `take` returns false.
+    /// Runs one trial for each seed, in parallel. Passes the outcomes to the callback `take` in seed order, and stops
+    /// when `take` returns false.
     fn each(
         &self,
         question: &Question,
@@ -222,11 +223,11 @@ impl ExploreCheck {
         // selected properties, choose the first in the list of failed checks (`fails_by`). Otherwise use `None`, which
         // stands for the run's most severe failure.
         let asked = named.first().filter(|_| !question.properties.is_empty()).cloned();
-        let (era, profile) = (&question.era, question.any_profile());
+        let (era, profile) = (&question.era, question.profile);
         // Keep the words "fails by" in the heading of the failure report. Users' tests and the example crate search the
         // report for them.
         let mut heading = format!(
-            "random test run {run_number} (fault profile {fault_profile}, Kafka {kafka_release}) fails by \
+            "trial {run_number} (profile {fault_profile}, Kafka {kafka_release}) fails by \
              {failed_checks}",
             run_number = summary.trials,
             fault_profile = profile,
@@ -260,8 +261,8 @@ impl ExploreCheck {
     }
 }
 
-/// Returns a one-line message that says how many random test runs failed only because of known Kafka bugs, and names
-/// those bugs. The message is printed when the user's test passes. Returns `None` if no run failed.
+/// Returns a one-line message that says how many trials failed only because of known Kafka bugs, and names those bugs.
+/// The message is printed when the user's test passes. Returns `None` if no run failed.
 fn known_flaws(summary: &Summary) -> Option<String> {
     let all = summary.causes.iter().map(|(kafka_bug, kind)| {
         format!("{kafka_bug} (first seen in the run with seed {seed})", seed = kind.first)
@@ -269,7 +270,7 @@ fn known_flaws(summary: &Summary) -> Option<String> {
     let all: Vec<String> = all.collect();
     (summary.failing > 0).then(|| {
         format!(
-            "trial: {failed} of {total} random test runs fail only because of known Kafka bugs: {bugs}",
+            "trial: {failed} of {total} trials fail only because of known Kafka bugs: {bugs}",
             failed = summary.failing,
             total = summary.trials,
             bugs = all.join("; ")

@@ -16,8 +16,8 @@
 //! The environment variable `TRIAL_SEED=7` runs only that seed, and `TRIAL_SEEDS=0..100` runs that range.
 //! `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` also work: see [`seeds`].
 //!
-//! A check always reports the same failing run. Random tests run in parallel on all processors, but are evaluated in
-//! seed order. Shrinking is limited by the number of tries, not by time.
+//! A check always reports the same failing run. Trials run in parallel on all processors, but are evaluated in seed
+//! order. Shrinking is limited by the number of tries, not by time.
 //!
 //! With the feature `proptest`, the module `strategies` generates random scenarios as data, for testing your own
 //! properties.
@@ -37,9 +37,9 @@ use crate::scenarios::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 
-/// Returns a check that runs randomly generated tests (trials), each with its own cluster, settings, workload and
-/// faults. `profile` selects the kinds of fault: for example `elections`, `durability`, `network`, `everything`,
-/// `groups` or `clients`. By default the check runs 100 trials of Kafka 3.9.
+/// Returns a check that runs trials, each with its own cluster, settings, workload and faults. `profile` selects the
+/// kinds of fault: for example `elections`, `durability`, `network`, `everything`, `groups` or `clients`. By default
+/// the check runs 100 trials of Kafka 3.9.
 ///
 /// ```
 /// trial::explore("elections").era("3.9").trials(3).check();

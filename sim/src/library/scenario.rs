@@ -63,8 +63,8 @@ impl ScenarioCheck {
         self
     }
 
-    /// Overrides one behaviour that differs between Kafka releases. The scenario file's expected results then do not
-    /// apply, and the run must violate no property.
+    /// Overrides one rule. The scenario file's expected results then do not apply, and the run must violate no
+    /// property.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((kafka::rules::original_name(rule).to_owned(), value.to_owned()));
         self
@@ -100,8 +100,8 @@ impl ScenarioCheck {
     /// returns an error if a parameter that was set on this builder is invalid.
     pub fn try_check(&self) -> Result<u64, Failed> {
         let mut finding = None;
-        let runs = self.each(&mut |ready, one| {
-            finding = (!one.differences.is_empty()).then(|| self.finding(ready, &one));
+        let runs = self.each(&mut |validated, one| {
+            finding = (!one.differences.is_empty()).then(|| self.finding(validated, &one));
             finding.is_none()
         });
         let runs = runs.map_err(|problem| Failed::BadInput(Box::new(problem)))?;
@@ -125,15 +125,15 @@ impl ScenarioCheck {
     fn each(&self, take: &mut dyn FnMut(&ValidScenario, ScenarioRun) -> bool) -> Result<u64, Problem> {
         let asked = self.era.as_deref().map(eras::read).transpose();
         let asked = asked.map_err(|problem| self.aftermath.bad_input(problem))?;
-        let ready = parse::read_with(&self.file, asked.as_ref(), &self.rules, &self.settings)
+        let validated = parse::read_with(&self.file, asked.as_ref(), &self.rules, &self.settings)
             .map_err(|problem| self.aftermath.bad_input(problem))?;
         let mut printed = BTreeSet::new();
         let mut warn = |lines: Vec<String>| {
             let new = lines.into_iter().filter(|line| printed.insert(line.clone()));
             new.for_each(|line| eprintln!("trial: {}", harmless(&line)));
         };
-        warn(ready.warnings());
-        let own = seed_of(&ready, None);
+        warn(validated.warnings());
+        let own = seed_of(&validated, None);
         let seeds = match (seeds::asked()?, &self.seeds) {
             (Some(seeds), _) => seeds,
             (None, Some(seeds)) if seeds.is_empty() => {
@@ -145,14 +145,16 @@ impl ScenarioCheck {
             (None, None) => own..=own,
         };
         let mut runs = 0;
-        for era in ready.asked.as_ref().map_or(&ready.eras[..], std::slice::from_ref) {
+        for era in validated.asked.as_ref().map_or(&validated.eras[..], std::slice::from_ref) {
             for seed in seeds.clone() {
                 let _panic_guard = PanicGuard(self.line(era, seed));
-                let result = run(&ready, era, seed, false)?;
+                let result = run(&validated, era, seed, false)?;
                 warn(result.warnings());
                 runs += 1;
-                if !take(&ready, ScenarioRun { differences: self.differences(&ready, era, &result), result })
-                {
+                if !take(
+                    &validated,
+                    ScenarioRun { differences: self.differences(&validated, era, &result), result },
+                ) {
                     return Ok(runs);
                 }
             }
@@ -160,9 +162,9 @@ impl ScenarioCheck {
         Ok(runs)
     }
 
-    fn differences(&self, ready: &ValidScenario, era: &Era, result: &RunResult) -> Vec<String> {
+    fn differences(&self, validated: &ValidScenario, era: &Era, result: &RunResult) -> Vec<String> {
         let is_own = !self.holds && self.rules.is_empty() && self.settings.is_empty();
-        match ready.verdict(era).filter(|_| is_own) {
+        match validated.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
             // The scenario file's expected result does not apply to this run, for example because the test overrides a
@@ -180,10 +182,10 @@ impl ScenarioCheck {
         line
     }
 
-    fn finding(&self, ready: &ValidScenario, one: &ScenarioRun) -> Finding {
+    fn finding(&self, validated: &ValidScenario, one: &ScenarioRun) -> Finding {
         let ScenarioRun { differences, result } = one;
         let (era, seed) = (&result.era, result.seed);
-        let demanded = ready.verdict(era).filter(|_| !self.holds);
+        let demanded = validated.verdict(era).filter(|_| !self.holds);
         let is_new = |failure: &&Failure| {
             demanded.is_none_or(|verdict| !verdict.violates.iter().any(|known| known == failure.name()))
         };
@@ -193,19 +195,19 @@ impl ScenarioCheck {
         let mut heading =
             format!("{scenario_file} does not give the expected result in {kafka_release} with seed {seed}:");
         differences.iter().for_each(|line| heading += &format!("\n  {line}"));
-        let mut rules = ready.scenario().rules.clone();
+        let mut rules = validated.scenario().rules.clone();
         for (rule, value) in &self.rules {
             rules.put(rule, value.clone());
         }
         let scenario = Scenario {
             seed: Some(seed),
-            phases: ready.scenario().phases_from(seed),
+            phases: validated.scenario().phases_from(seed),
             rules,
             told: None,
             not_since: Table::default(),
             trace: None,
             verdicts: Table(vec![(era.release.to_string(), result.verdict.clone())]),
-            ..ready.scenario().clone()
+            ..validated.scenario().clone()
         };
         let stem = self.file.file_stem().unwrap_or_default().to_string_lossy();
         self.aftermath.of(FailedRun {

@@ -3,8 +3,8 @@
 //! 1. [`plans`] generates a plan as `trial explore` does: a cluster, settings, a workload and faults. The test receives
 //!    the [`Plan`] itself, which is an ordinary scenario, and not its seed.
 //! 2. A failing plan is shrunk as data: fewer steps, clients, topics, partitions, brokers, replicas, settings and
-//!    records, and shorter waits. The candidates are those of [`crate::search::shrink`], but only the caller's property decides
-//!    which are kept. Every intermediate value is a valid scenario.
+//!    records, and shorter waits. The candidates are those of [`crate::search::shrink`], but only the caller's property
+//!    decides which are kept. Every intermediate value is a valid scenario.
 //! 3. The minimal input that proptest prints is the text of a scenario file.
 //!
 //! ```
@@ -24,6 +24,8 @@
 //!
 //! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
+use crate::compat::convert::Convert;
+use crate::compat::scenario::file as released;
 use crate::scenarios::eras::Override;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::problem::Problem;
@@ -42,7 +44,7 @@ use std::panic::Location;
 
 /// Returns a proptest strategy that generates random scenarios. `profile` selects the kinds of fault, such as
 /// `elections`, `durability`, `network` or `everything`. The default Kafka release is 3.9. An unknown profile, release
-/// or behaviour override (`rule`) aborts the test with one error.
+/// or rule aborts the test with one error.
 #[track_caller]
 pub fn plans(profile: &str) -> Plans {
     Plans {
@@ -70,7 +72,7 @@ impl Plans {
         self
     }
 
-    /// Overrides one behaviour that differs between Kafka releases. `rule` is the name of the behaviour.
+    /// Overrides one rule.
     #[must_use]
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
@@ -91,8 +93,8 @@ impl Strategy for Plans {
                 ))
                 .to_string()
         })?;
-        let (drawn, _) = question.plan(any::<u64>().new_tree(runner)?.current());
-        Ok(PlanTree::of(drawn.scenario))
+        let (generated, _) = question.plan(any::<u64>().new_tree(runner)?.current());
+        Ok(PlanTree::of(generated.scenario))
     }
 }
 
@@ -100,6 +102,8 @@ impl Strategy for Plans {
 #[derive(Clone, PartialEq)]
 pub struct Plan {
     scenario: Scenario,
+    /// The same scenario in the form that [`Plan::scenario`] returns.
+    released: released::Scenario,
 }
 
 /// Prints the generated scenario as the text of a scenario file.
@@ -114,19 +118,23 @@ impl Plan {
     ///
     /// # Errors
     /// If the scenario is not valid.
-    pub fn of(scenario: Scenario) -> Result<Plan, Problem> {
+    pub fn of(scenario: released::Scenario) -> Result<Plan, Problem> {
+        Plan::new(scenario.into_working())
+    }
+
+    fn new(scenario: Scenario) -> Result<Plan, Problem> {
         ValidScenario::of(scenario.clone(), "plan")?;
-        Ok(Plan { scenario })
+        Ok(Plan { released: Convert::from_working(scenario.clone()), scenario })
     }
 
     /// Returns the generated scenario: its cluster, settings and steps.
-    pub fn scenario(&self) -> &Scenario {
-        &self.scenario
+    pub fn scenario(&self) -> &released::Scenario {
+        &self.released
     }
 
     /// Returns the Kafka release of the generated scenario, including any overrides of that release's behaviour.
     pub fn era(&self) -> Era {
-        first_era(&self.ready()).clone()
+        first_era(&self.validated()).clone()
     }
 
     /// Runs the generated scenario to its end. A step that is impossible when its turn comes is skipped.
@@ -137,12 +145,20 @@ impl Plan {
     /// Runs the generated scenario like [`Plan::run`], and calls the callback `onlooker` after every simulation event.
     /// The run stops when `onlooker` returns false.
     pub fn run_watched(&self, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
-        let ready = self.ready();
-        let mut look = |world: &World| onlooker(world);
-        realise(&ready, first_era(&ready), seed_of(&ready, None), false, BUDGET, Some(&mut look)).0
+        let validated = self.validated();
+        let mut observe = |world: &World| onlooker(world);
+        realise(
+            &validated,
+            first_era(&validated),
+            seed_of(&validated, None),
+            false,
+            BUDGET,
+            Some(&mut observe),
+        )
+        .0
     }
 
-    fn ready(&self) -> ValidScenario {
+    fn validated(&self) -> ValidScenario {
         ValidScenario::of(self.scenario.clone(), "plan")
             .expect("a generated scenario is validated when it is created")
     }
@@ -207,7 +223,8 @@ impl PlanTree {
         // Do not generate the smaller scenarios for shrinking yet. Most random scenarios pass the test and are never
         // shrunk.
         let pass = PASSES.len() - 1;
-        PlanTree { held: Plan { scenario }, tried: None, pass, left: Vec::new(), passes_without_progress: 0 }
+        let held = Plan::new(scenario).expect("a generated scenario is valid");
+        PlanTree { held, tried: None, pass, left: Vec::new(), passes_without_progress: 0 }
     }
 
     fn fill(&mut self) {
@@ -225,7 +242,7 @@ impl PlanTree {
                 let is_smaller = scenario.steps.len() <= self.held.scenario.steps.len();
                 if is_smaller
                     && scenario != self.held.scenario
-                    && let Ok(plan) = Plan::of(scenario)
+                    && let Ok(plan) = Plan::new(scenario)
                 {
                     self.tried = Some(plan);
                     return true;

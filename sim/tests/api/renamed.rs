@@ -4,6 +4,7 @@
 /// The current and the former name of each renamed type.
 const RENAMED: &[(&str, &str)] = &[
     ("BaseCluster", "Ground"),
+    ("BugCategory", "Wing"),
     ("CommittedLog", "Ghost"),
     ("ControlPlaneRequest", "Wish"),
     ("CustomAssignment", "Deals"),

@@ -171,12 +171,8 @@ fn the_durability_profile_has_plans_with_and_without_damaged_machines() {
 
 #[test]
 fn generated_plans_have_their_recorded_hashes() {
-    // This test fails if the random scenario generator changes, because it compares the hashes of generated scenarios
-    // with recorded values. If you change the generator, keep the earlier version too (see `plan_of_its_time`), so that
-    // users' saved `trial replay` commands still work.
-    //
-    // The scenarios are hashed with `Phases::Fixed` (no random offsets for periodic timers), because the earliest saved
-    // commands ran without such offsets.
+    // A change of the generator makes users' replay lines and corpora, and the seeds stored in tests, useless. If that
+    // is intended, record the new hashes. They are those of plans with `Phases::Fixed`.
     let hash = |profile, seed| {
         let era = Era::parse("2.8.1").expect("a release");
         let drawn = plan::draw(&era, &[], profile, seed).scenario;
@@ -198,11 +194,19 @@ const KNOWN: [&str; 7] = [
 ];
 
 #[test]
-fn a_replay_line_from_before_transforms_gets_its_original_plan() {
-    for wanted in ["9d25b281be151209", "7bf78ee92a771a73"] {
-        let words = format!("era=2.8.1 profile=transactions seed=4 plan={wanted}");
-        let asked = line::read(&words.split(' ').map(str::to_owned).collect::<Vec<_>>()).expect("a line");
-        assert_eq!(format!("{:016x}", plan::hash(&asked.plan_of_its_time().0.scenario)), wanted);
+fn a_replay_line_whose_plan_is_no_longer_generated_is_rejected() {
+    for words in [
+        "era=2.8.1 profile=transactions seed=4 version=0.1.0 plan=9d25b281be151209",
+        "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d",
+    ] {
+        let asked = line::read(&[words.to_owned()]).expect("a valid replay line");
+        let generated = asked.plan_of_its_time().0.scenario;
+        assert_eq!(generated, asked.question.plan(asked.seed).0.scenario);
+        let said = asked.check_plan(plan::hash(&generated)).expect_err(words).to_string();
+        assert!(
+            said.contains("printed by Trial 0.1.0") && said.contains("trial replay found/FILE"),
+            "{said}"
+        );
     }
 }
 
@@ -320,35 +324,6 @@ fn every_fault_kind_of_a_profile_is_generated() {
         }
         assert_eq!(drawn, wanted, "{profile}");
     }
-}
-
-#[test]
-fn plans_from_before_controller_faults_can_still_be_generated() {
-    // An earlier version of `trial explore` printed these arguments for `trial replay`, and users may have saved them.
-    // That version could not inject controller faults. The arguments must still generate the scenario that they
-    // generated then.
-    let line = "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d";
-    let asked = line::read(&[line.to_owned()]).expect("a valid replay line");
-    let drawn = asked.plan_of_its_time().0;
-    assert!(asked.check_plan(plan::hash(&drawn.scenario)).is_ok());
-    assert!(
-        drawn.kinds.iter().all(|kind| !Profile::Clients.controller_kinds().iter().any(|(of, _)| of == kind))
-    );
-    assert_ne!(drawn.scenario, asked.question.plan(10).0.scenario);
-}
-
-#[test]
-fn plans_from_before_metadata_log_faults_can_still_be_generated() {
-    let lines = [(93, "9604dfd34cda5f27"), (105, "8a727c1989681d23"), (126, "977c05979e24bf6f")];
-    let mut others = 0;
-    for (seed, hash) in lines {
-        let line = format!("era=4.4.0 profile=quorum seed={seed} version=0.1.0 plan={hash}");
-        let asked = line::read(&[line]).expect("a valid replay line");
-        let drawn = asked.plan_of_its_time().0.scenario;
-        assert!(asked.check_plan(plan::hash(&drawn)).is_ok(), "{seed}");
-        others += u32::from(drawn != asked.question.plan(seed).0.scenario);
-    }
-    assert!(others > 0, "the current plan must differ for at least one of these seeds");
 }
 
 #[test]

@@ -1,13 +1,13 @@
 //! The list of Kafka bugs in the bug catalogue (`trial museum`).
 //!
-//! Each entry names a scenario file that reproduces the bug, and the change in Kafka's behaviour that fixes the bug.
-//! The definition of that change supplies the KIP or KAFKA number and the affected releases. The scenario file supplies
-//! the bug's description and steps.
+//! Each entry names a scenario file that reproduces the bug, and the rule change that fixes the bug. The definition of
+//! that change supplies the KIP or KAFKA number and the affected releases. The scenario file supplies the bug's
+//! description and steps.
 //!
 //! Tests check that each listed fix changes the result of its scenario, and that every fix that a scenario demonstrates
 //! is listed.
 
-use super::category::Wing;
+use super::category::BugCategory;
 use super::results_file::ResultsFile;
 use crate::scenarios::builtin;
 use crate::scenarios::file::Scenario;
@@ -27,15 +27,15 @@ pub struct Flaw {
     pub scenario: &'static str,
     /// Which change to Kafka fixes the bug, or that no release fixes it directly.
     pub mended_by: FixedBy,
-    /// Why random test runs do not find the bug, and what would have to change. Empty if they find it.
+    /// Why trials do not find the bug, and what would have to change. Empty if they find it.
     pub unfound: &'static str,
 }
 
-/// Whether a Kafka release fixes a bug of the bug catalogue, and if so, by which change in behaviour.
+/// Whether a Kafka release fixes a bug of the bug catalogue, and if so, by which rule change.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FixedBy {
-    /// A Kafka release fixes the bug by changing a behaviour. The fields are Trial's names for the behaviour and for
-    /// its fixed form, such as `truncation` and `to-epoch-end`.
+    /// A Kafka release fixes the bug by changing a rule. The fields are the rule and its fixed value, such as
+    /// `truncation` and `to-epoch-end`.
     Rule(&'static str, &'static str),
     /// No Kafka release fixes the bug directly, although a new feature such as KRaft may avoid it. The value is the
     /// bug's name in Trial's list of known Kafka bugs.
@@ -43,18 +43,18 @@ pub enum FixedBy {
 }
 
 macro_rules! flaw {
-    ($scenario:literal, $mender:expr) => {
-        flaw!($scenario, $mender, "")
+    ($scenario:literal, $fixed_by:expr) => {
+        flaw!($scenario, $fixed_by, "")
     };
-    ($scenario:literal, $mender:expr, $unfound:expr) => {
-        Flaw { scenario: $scenario, mended_by: $mender, unfound: $unfound }
+    ($scenario:literal, $fixed_by:expr, $unfound:expr) => {
+        Flaw { scenario: $scenario, mended_by: $fixed_by, unfound: $unfound }
     };
 }
 
 use FixedBy::{Never, Rule};
 
-/// The printed explanation of why the bug catalogue's random test runs cannot find a bug. It applies to bugs in
-/// retention, compaction and log directory handling.
+/// The printed explanation of why the bug catalogue's trials cannot find a bug. It applies to bugs in retention,
+/// compaction and log directory handling.
 const NEEDS_LOG_PROFILE: &str = "To trigger the bug, a scenario needs retention, compaction or several log \
      directories. The random scenarios of `trial museum` use none of these, but those of \
      `trial explore --profile log` do.";
@@ -237,7 +237,7 @@ impl Flaw {
     ///
     /// # Panics
     /// If the scenario is missing or invalid. A test reads the scenarios of all bugs.
-    pub fn read(&self) -> std::sync::Arc<Scenario> {
+    pub(crate) fn parsed(&self) -> std::sync::Arc<Scenario> {
         let path = Path::new(builtin::SCENARIOS).join(self.scenario).with_extension("json");
         let text = builtin::text(&path).unwrap_or_else(|| panic!("{}: no such scenario", self.scenario));
         let parsed = parse(Source::of(self.scenario, text));
@@ -247,8 +247,8 @@ impl Flaw {
     /// Returns the number of steps in the scenario that reproduces the bug. Steps that only print text or assert a
     /// condition are not counted.
     pub fn steps(&self) -> usize {
-        let told = |step: &&Step| step.kind() != Kind::Words;
-        self.read().steps.iter().filter(told).count()
+        let is_executed = |step: &&Step| step.kind() != Kind::Words;
+        self.parsed().steps.iter().filter(is_executed).count()
     }
 
     /// Returns the number of the KIP or KAFKA issue that documents this Kafka bug or its fix.
@@ -261,15 +261,15 @@ impl Flaw {
 
     /// Returns a one-sentence description of the bug: the title of its scenario.
     pub fn sentence(&self) -> String {
-        self.read().title.clone()
+        self.parsed().title.clone()
     }
 
-    /// Returns whether `cause`, the cause found for a failing test run, is this bug.
+    /// Returns whether `cause`, the cause found for a failing trial, is this bug.
     pub fn is(&self, cause: &Cause) -> bool {
         key_of(cause) == self.key()
     }
 
-    /// Returns the key under which the test results for this bug are stored in the bug catalogue's results file.
+    /// Returns the key under which the results for this bug are stored in the bug catalogue's results file.
     pub fn key(&self) -> String {
         match self.mended_by {
             Rule(rule, value) => format!("{rule}={value}"),
@@ -277,14 +277,14 @@ impl Flaw {
         }
     }
 
-    /// Returns the bug category (such as replication or transactions) whose random test runs look for this bug.
-    pub fn wing(&self) -> Wing {
+    /// Returns the category whose trials look for this bug.
+    pub(crate) fn category(&self) -> BugCategory {
         match self.mended_by {
-            _ if self.scenario.starts_with("quorum/") => Wing::Quorum,
-            _ if self.scenario.starts_with("transactions/") => Wing::Transactions,
-            Rule(rule, _) => Wing::of(rule),
-            Never(_) if self.scenario.starts_with("groups/") => Wing::Clients,
-            _ => Wing::Replication,
+            _ if self.scenario.starts_with("quorum/") => BugCategory::Quorum,
+            _ if self.scenario.starts_with("transactions/") => BugCategory::Transactions,
+            Rule(rule, _) => BugCategory::of(rule),
+            Never(_) if self.scenario.starts_with("groups/") => BugCategory::Clients,
+            _ => BugCategory::Replication,
         }
     }
 
@@ -304,14 +304,15 @@ impl Flaw {
 
     /// Returns a Kafka release that has the bug, and the next release, which fixes it.
     ///
-    /// A backported fix gives several such pairs. This method picks the newest pair in which random test runs found the
-    /// bug. If they never found it, it picks the newest pair of all.
+    /// A backported fix gives several such pairs. This method picks the newest pair in which trials found the bug. If
+    /// they never found it, it picks the newest pair of all.
     ///
     /// In contrast, [`Flaw::releases`] always picks the newest pair. In that pair, another bug may hide this one from
-    /// the test runs.
-    pub fn seen_in(&self, book: &ResultsFile) -> (Release, Option<Release>) {
-        let is_seen =
-            |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
+    /// the trials.
+    pub fn seen_in(&self, stored: &ResultsFile) -> (Release, Option<Release>) {
+        let is_seen = |with: Release| {
+            stored.results(self.category(), with).is_some_and(|results| results.find(&self.key()).is_some())
+        };
         let fix_boundaries = self.fix_boundaries();
         fix_boundaries.iter().find(|(with, _)| is_seen(*with)).copied().unwrap_or(fix_boundaries[0])
     }
@@ -320,7 +321,7 @@ impl Flaw {
     /// first. A backported fix gives several pairs. If no release fixes the bug, the only pair is the newest release
     /// and `None`.
     fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
-        let can_run = self.wing().releases();
+        let can_run = self.category().releases();
         let Rule(rule, value) = self.mended_by else {
             // Kafka never fixed this bug directly, but KRaft clusters that are created with a later release may not
             // have it. Look for the first such release.
@@ -339,7 +340,7 @@ impl Flaw {
     }
 }
 
-/// Returns the key under which the bug catalogue's results file counts the test runs that failed because of `cause`.
+/// Returns the key under which the bug catalogue's results file counts the trials that failed because of `cause`.
 pub fn key_of(cause: &Cause) -> String {
     match cause {
         Cause::Rule(change) => format!("{}={}", change.rule, change.to),
@@ -356,16 +357,20 @@ mod tests {
     fn a_flaw_has_a_release_with_it_and_one_without() {
         for flaw in FLAWS {
             let (with, without) = flaw.releases();
-            let wing = flaw.wing();
+            let category = flaw.category();
             assert_eq!(
-                wing.rung_of(with),
+                category.tested_release_of(with),
                 Some(with),
                 "{}: must be the last of the releases with the same rules",
                 flaw.scenario
             );
-            assert!(without.is_none_or(|without| wing.rung_of(without) != Some(with)), "{}", flaw.scenario);
+            assert!(
+                without.is_none_or(|without| category.tested_release_of(without) != Some(with)),
+                "{}",
+                flaw.scenario
+            );
             assert!(flaw.steps() > 2 && !flaw.sentence().is_empty());
-            let is_it = |other: &&Flaw| (other.wing(), other.key()) == (wing, flaw.key());
+            let is_it = |other: &&Flaw| (other.category(), other.key()) == (category, flaw.key());
             assert_eq!(FLAWS.iter().filter(is_it).count(), 1, "{}", flaw.key());
         }
         let releases = |scenario: &str| {

@@ -2,11 +2,10 @@
 //! them. No real Kafka release has these bugs.
 //!
 //! A bug is turned on by setting the simulator switch `planted` or `planted-in-quorum` to the bug's name. Each bug
-//! belongs to a category, such as replication. Random test runs look for the bug in the newest Kafka release that is
-//! tested for that category. The bug counts as found when a run has a failure that the same run without the bug does
-//! not have.
+//! belongs to a category, such as replication. Trials look for the bug in the newest Kafka release that is tested for
+//! that category. The bug counts as found when a run has a failure that the same run without the bug does not have.
 
-use super::category::Wing;
+use super::category::BugCategory;
 use super::work::{Place, question};
 use crate::search::explore::line::Line;
 use crate::search::explore::trial::Question;
@@ -14,16 +13,17 @@ use kafka::era::Release;
 use kafka::rules::{RuleValue, Rules};
 
 /// The names of the simulator switches that deliberately add a bug to the simulated Kafka. Each name is paired with the
-/// bug category, such as replication, whose random tests should detect the added bugs.
-const RULES: [(&str, Wing); 2] = [("planted", Wing::Replication), ("planted-in-quorum", Wing::Quorum)];
+/// bug category, such as replication, whose trials should detect the added bugs.
+const RULES: [(&str, BugCategory); 2] =
+    [("planted", BugCategory::Replication), ("planted-in-quorum", BugCategory::Quorum)];
 
 /// A bug that is deliberately added to the simulated Kafka to test the checkers.
 #[derive(Copy, Clone, Debug)]
 pub struct Planted {
     /// The name of the simulator switch that turns the deliberately added bug on, such as `planted`.
     pub rule: &'static str,
-    /// The bug category (such as replication) whose random test runs look for this deliberately added bug.
-    pub wing: Wing,
+    /// The category whose trials look for this deliberately added bug.
+    pub wing: BugCategory,
     /// The setting of the simulator switch that turns this deliberately added bug on. The setting's name is the bug's
     /// name.
     pub value: RuleValue,
@@ -33,9 +33,9 @@ pub struct Planted {
 /// each bug, and each switch's "no bug" setting.
 fn all() -> impl Iterator<Item = Planted> {
     let rules = Rules::list();
-    RULES.into_iter().flat_map(move |(rule, wing)| {
+    RULES.into_iter().flat_map(move |(rule, category)| {
         let info = rules.iter().find(|info| info.name == rule).expect("a rule with this name exists");
-        let planted = |value: &RuleValue| Planted { rule, wing, value: *value };
+        let planted = |value: &RuleValue| Planted { rule, wing: category, value: *value };
         info.values.iter().map(planted).collect::<Vec<_>>()
     })
 }
@@ -45,18 +45,20 @@ pub fn mutations() -> Vec<Planted> {
     all().filter(|planted| planted.value.ranges.is_empty()).collect()
 }
 
-/// Returns the category (such as replication) of a bug that was deliberately added to the simulated Kafka. Each
-/// category has its own random tests, which are used to look for the bug.
-pub fn wing_of(mutation: &str) -> Wing {
-    all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
+/// Returns the category of a bug that was deliberately added to the simulated Kafka. Each category has its own trials,
+/// which are used to look for the bug.
+pub fn category_of(mutation: &str) -> BugCategory {
+    all()
+        .find(|planted| planted.value.name == mutation)
+        .map_or(BugCategory::Replication, |planted| planted.wing)
 }
 
-/// Runs one random test with a bug deliberately added to the simulated Kafka. Returns the `trial replay` command line
-/// and the failures that occur only with the bug. Returns `None` if there are no such failures.
+/// Runs one trial with a bug deliberately added to the simulated Kafka. Returns the replay line and the failures that
+/// occur only with the bug. Returns `None` if there are no such failures.
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
-    let Planted { rule, wing, .. } = all().find(|planted| planted.value.name == mutation)?;
-    let place = Place::of(wing, trial);
-    let sound = question(release, wing.profiles()[place.profile]);
+    let Planted { rule, wing: category, .. } = all().find(|planted| planted.value.name == mutation)?;
+    let place = Place::of(category, trial);
+    let sound = question(release, category.fault_profiles()[place.profile]);
     let mut era = sound.era.clone();
     era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
     let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };
@@ -75,11 +77,11 @@ mod tests {
     #[test]
     fn planted_bugs_have_unique_names() {
         let all = mutations();
-        for wing in [Wing::Replication, Wing::Quorum] {
-            assert!(all.iter().filter(|planted| planted.wing == wing).count() > 10);
+        for category in [BugCategory::Replication, BugCategory::Quorum] {
+            assert!(all.iter().filter(|planted| planted.wing == category).count() > 10);
         }
         for planted in &all {
-            assert_eq!(wing_of(planted.value.name), planted.wing, "{}", planted.value.name);
+            assert_eq!(category_of(planted.value.name), planted.wing, "{}", planted.value.name);
         }
     }
 }

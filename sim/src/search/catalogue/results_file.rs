@@ -1,11 +1,11 @@
-//! The results file (`museum.json`) of the catalogue of Kafka bugs. The file stores how many random tests were run, and
-//! which bugs they found. Each `trial museum --trials N` command adds to these counts.
+//! The results file (`museum.json`) of the catalogue of Kafka bugs. The file stores how many trials were run, and which
+//! bugs they found. Each `trial museum --trials N` command adds to these counts.
 //!
 //! The file is written under a temporary name and then renamed, so it is never left half written. A file with another
 //! format version is rejected. Counts from a different version of the simulator or of the scenario generator are still
 //! read, but are shown as outdated.
 
-use super::category::Wing;
+use super::category::BugCategory;
 use super::work::BASES;
 use crate::scenarios::builtin;
 use crate::scenarios::problem::Problem;
@@ -19,7 +19,7 @@ use std::path::Path;
 /// The current format version of the bug catalogue's results file.
 pub const GRAMMAR: u32 = 1;
 
-/// The contents of the bug catalogue's results file: how many random tests were run, and what they found.
+/// The contents of the bug catalogue's results file: how many trials were run, and what they found.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResultsFile {
@@ -27,79 +27,77 @@ pub struct ResultsFile {
     pub grammar: u32,
     /// The version of Trial that last wrote the bug catalogue's results file.
     pub version: String,
-    /// The counts of random test runs, sorted by bug category and then by Kafka release.
+    /// The counts of trials, sorted by bug category and then by Kafka release.
     pub rungs: Vec<ReleaseResults>,
-    /// The results of the random test runs that look for deliberately added bugs. These bugs are added to the simulated
-    /// Kafka to test the checkers.
+    /// The results of the trials that look for deliberately added bugs. These bugs are added to the simulated Kafka to
+    /// test the checkers.
     pub planted: Vec<Mutation>,
 }
 
-/// The counts of random test runs for one Kafka release and one category of bugs.
+/// The counts of trials for one Kafka release and one category of bugs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseResults {
-    /// The Kafka release in which the counted random tests were run.
+    /// The Kafka release in which the counted trials were run.
     pub era: String,
-    /// The category of bugs that the random test runs look for, such as replication or transactions.
+    /// The category of bugs that the trials look for, such as replication or transactions.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub wing: Wing,
-    /// A hash of everything that the counts of random test runs depend on, such as the scenario generator. If the hash
-    /// changes, the stored counts are outdated.
+    pub wing: BugCategory,
+    /// A hash of everything that the counts of trials depend on, such as the scenario generator. If the hash changes,
+    /// the stored counts are outdated.
     pub fingerprint: String,
-    /// The number of random tests that were run.
+    /// The number of trials that were run.
     pub trials: u64,
-    /// The number of random test runs that failed, for one Kafka release and one category of bugs.
+    /// The number of trials that failed, for one Kafka release and one category of bugs.
     pub failing: u64,
-    /// The number of random test runs that failed without a known cause.
+    /// The number of trials that failed without a known cause.
     pub unattributed: u64,
-    /// The first few random test runs that failed without a known cause, with the `trial replay` commands that
-    /// reproduce them.
+    /// The first few trials that failed without a known cause, with the `trial replay` commands that reproduce them.
     pub named: Vec<Unattributed>,
-    /// The processor time of the random test runs for each fault profile, in microseconds.
+    /// The processor time of the trials for each profile, in microseconds.
     pub micros: Vec<u64>,
-    /// The Kafka bugs that were identified as the causes of failing random test runs.
+    /// The Kafka bugs that were identified as the causes of failing trials.
     pub found: Vec<Found>,
 }
 
-/// A random test run that failed without a known cause.
+/// A trial that failed without a known cause.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Unattributed {
-    /// The `trial replay` command line that reproduces the random test run.
+    /// The replay line that reproduces the trial.
     pub line: String,
-    /// A description of what went wrong in a random test run that failed without a known cause.
+    /// A description of what went wrong in a trial that failed without a known cause.
     pub fails_by: String,
 }
 
-/// One cause for which random test runs failed in a Kafka release.
+/// One cause for which trials failed in a Kafka release.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Found {
-    /// The Kafka bug that made the test runs fail, in one of three forms:
+    /// The Kafka bug that made the trials fail, in one of three forms:
     ///
-    /// - The change in Kafka's behaviour that fixes the bug, such as `truncation=to-epoch-end`.
+    /// - The rule change that fixes the bug, such as `truncation=to-epoch-end`.
     /// - The bug's name in Trial's list of known Kafka bugs.
     /// - The version of a later Kafka release without the failure, if no single change is known to explain it.
     pub cause: String,
-    /// The number of random test runs that failed because of one particular Kafka bug, which the field `cause` names.
+    /// The number of trials that failed because of one particular Kafka bug, which the field `cause` names.
     pub trials: u64,
-    /// The names of correctness properties that this bug violated in random test runs. The list may be incomplete. For
-    /// each fault profile and seed range, only the first run that found the bug counts. That run adds only its most
-    /// severe violation.
+    /// The names of properties that this bug violated in trials. The list may be incomplete. For each profile and seed
+    /// range, only the first run that found the bug counts. That run adds only its most severe violation.
     pub properties: Vec<String>,
-    /// How many random test runs were needed to find this bug, as `first[fault profile][seed range]`. An entry is
-    /// `None` if those runs have not found the bug.
+    /// How many trials were needed to find this bug, as `first[profile][seed range]`. An entry is `None` if those runs
+    /// have not found the bug.
     pub first: Vec<[Option<u64>; BASES]>,
-    /// The result of shrinking one of the random test runs that failed for this cause.
+    /// The result of shrinking one of the trials that failed for this cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<Shrunk>,
 }
 
-/// The result of shrinking the scenario of a failing random test run.
+/// The result of shrinking the scenario of a failing trial.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Shrunk {
-    /// The `trial replay` command line that reproduces the random test run.
+    /// The replay line that reproduces the trial.
     pub line: String,
     /// The number of steps in the failing scenario before shrinking.
     pub before: u64,
@@ -107,8 +105,8 @@ pub struct Shrunk {
     pub steps: u64,
 }
 
-/// The outcome of the random test runs that look for one deliberately added bug. Such bugs are added to the simulated
-/// Kafka to test the checkers.
+/// The outcome of the trials that look for one deliberately added bug. Such bugs are added to the simulated Kafka to
+/// test the checkers.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mutation {
@@ -117,23 +115,23 @@ pub struct Mutation {
     pub mutation: String,
     /// The Kafka release to which the bug was deliberately added.
     pub era: String,
-    /// A hash of everything that the counts of random test runs depend on, such as the scenario generator. If the hash
-    /// changes, the stored counts are outdated.
+    /// A hash of everything that the counts of trials depend on, such as the scenario generator. If the hash changes,
+    /// the stored counts are outdated.
     pub fingerprint: String,
-    /// The number of random tests that were run to search for one deliberately added bug.
+    /// The number of trials that were run to search for one deliberately added bug.
     pub trials: u64,
-    /// The random test run that detected the deliberately added bug, if any.
+    /// The trial that detected the deliberately added bug, if any.
     pub found: Option<Catch>,
 }
 
-/// A random test run that detected a bug which was deliberately added to the simulated Kafka.
+/// A trial that detected a bug which was deliberately added to the simulated Kafka.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Catch {
-    /// The `trial replay` command line that reproduces the random test run.
+    /// The replay line that reproduces the trial.
     pub line: String,
-    /// The failures caused by a bug that was deliberately added to the simulated Kafka. They occur in a test run with
-    /// the bug, but not in the same run without it.
+    /// The failures caused by a bug that was deliberately added to the simulated Kafka. They occur in a trial with the
+    /// bug, but not in the same run without it.
     pub fails_by: Vec<String>,
 }
 
@@ -145,29 +143,29 @@ impl Default for ResultsFile {
 }
 
 impl ReleaseResults {
-    /// Creates the counts of random test runs for a Kafka release, with every count at zero.
-    pub fn new(wing: Wing, release: Release, fingerprint: &str) -> ReleaseResults {
+    /// Creates the counts of trials for a Kafka release, with every count at zero.
+    pub fn new(category: BugCategory, release: Release, fingerprint: &str) -> ReleaseResults {
         ReleaseResults {
             era: release.to_string(),
-            wing,
+            wing: category,
             fingerprint: fingerprint.to_owned(),
             trials: 0,
             failing: 0,
             unattributed: 0,
             named: Vec::new(),
-            micros: vec![0; wing.profiles().len()],
+            micros: vec![0; category.fault_profiles().len()],
             found: Vec::new(),
         }
     }
 
-    /// Returns the stored statistics of the random test runs that failed because of the bug `cause`. Returns `None` if
-    /// no run failed because of that bug.
+    /// Returns the stored statistics of the trials that failed because of the bug `cause`. Returns `None` if no run
+    /// failed because of that bug.
     pub fn find(&self, cause: &str) -> Option<&Found> {
         self.found.iter().find(|found| found.cause == cause)
     }
 
-    /// Returns a mutable reference to the counts of test runs that failed for this cause. Creates the counts if they
-    /// are missing.
+    /// Returns a mutable reference to the counts of trials that failed for this cause. Creates the counts if they are
+    /// missing.
     pub fn find_mut(&mut self, cause: &str) -> &mut Found {
         let place = self.found.iter().position(|found| found.cause.as_str() >= cause);
         let place = place.unwrap_or(self.found.len());
@@ -181,44 +179,46 @@ impl ReleaseResults {
 }
 
 impl ResultsFile {
-    /// Returns the counts of random test runs for one Kafka release and one category of bugs.
-    pub fn rung(&self, wing: Wing, release: Release) -> Option<&ReleaseResults> {
+    /// Returns the counts of trials for one Kafka release and one category of bugs.
+    pub(crate) fn results(&self, category: BugCategory, release: Release) -> Option<&ReleaseResults> {
         let name = release.to_string();
-        self.rungs.iter().find(|rung| rung.wing == wing && rung.era == name)
+        self.rungs.iter().find(|results| results.wing == category && results.era == name)
     }
 
-    /// Returns the counts of random test runs in all Kafka releases for one category of bugs.
-    pub fn of_wing(&self, wing: Wing) -> impl Iterator<Item = &ReleaseResults> {
-        self.rungs.iter().filter(move |rung| rung.wing == wing)
+    /// Returns the counts of trials in all Kafka releases for one category of bugs.
+    pub(crate) fn of_category(&self, category: BugCategory) -> impl Iterator<Item = &ReleaseResults> {
+        self.rungs.iter().filter(move |results| results.wing == category)
     }
 
-    /// Returns the counts of random test runs for a Kafka release, for updating. Creates the counts if they are
-    /// missing.
+    /// Returns the counts of trials for a Kafka release, for updating. Creates the counts if they are missing.
     ///
     /// Counts from another version of the simulator are reset. The returned flag is `true` in that case.
     pub fn continued(
         &mut self,
-        wing: Wing,
+        category: BugCategory,
         release: Release,
         fingerprint: &str,
     ) -> (&mut ReleaseResults, bool) {
         let name = release.to_string();
-        let place = match self.rungs.iter().position(|rung| rung.wing == wing && rung.era == name) {
-            Some(place) => place,
-            None => {
-                let after = |name: &str| RELEASES.iter().position(|release| release.to_string() == name);
-                let is_later = |rung: &ReleaseResults| (rung.wing, after(&rung.era)) > (wing, after(&name));
-                let place = self.rungs.iter().position(is_later).unwrap_or(self.rungs.len());
-                self.rungs.insert(place, ReleaseResults::new(wing, release, fingerprint));
-                place
-            }
-        };
-        let rung = &mut self.rungs[place];
-        let was_stale = rung.fingerprint != fingerprint;
+        let place =
+            match self.rungs.iter().position(|results| results.wing == category && results.era == name) {
+                Some(place) => place,
+                None => {
+                    let after = |name: &str| RELEASES.iter().position(|release| release.to_string() == name);
+                    let is_later = |results: &ReleaseResults| {
+                        (results.wing, after(&results.era)) > (category, after(&name))
+                    };
+                    let place = self.rungs.iter().position(is_later).unwrap_or(self.rungs.len());
+                    self.rungs.insert(place, ReleaseResults::new(category, release, fingerprint));
+                    place
+                }
+            };
+        let results = &mut self.rungs[place];
+        let was_stale = results.fingerprint != fingerprint;
         if was_stale {
-            *rung = ReleaseResults::new(wing, release, fingerprint);
+            *results = ReleaseResults::new(category, release, fingerprint);
         }
-        (rung, was_stale)
+        (results, was_stale)
     }
 
     /// Returns the bug catalogue's results file that is built into the binary.
@@ -239,7 +239,7 @@ impl ResultsFile {
         let text = std::fs::read_to_string(path).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Problem::new(format!("{place} cannot be read: there is no such file"))
                 .help(
-                    "`trial museum --trials N` runs random tests and saves the results in this file; \
+                    "`trial museum --trials N` runs trials and saves the results in this file; \
                      `--file FILE` selects another results file",
                 ),
             ErrorKind::IsADirectory => {
@@ -255,7 +255,7 @@ impl ResultsFile {
         })?;
         ResultsFile::parse(&text).map_err(|reason| {
             Problem::new(format!("{place} is not a results file of `trial museum`: {reason}")).help(
-                "move or rename the file; `trial museum --trials N` then runs random tests and \
+                "move or rename the file; `trial museum --trials N` then runs trials and \
                      creates a new results file",
             )
         })
@@ -278,33 +278,35 @@ impl ResultsFile {
                 file_version = head.grammar
             ));
         }
-        let book: ResultsFile = serde_json::from_str(text).map_err(|error| not_read(&error))?;
-        for rung in &book.rungs {
-            kafka::era::Era::parse(&rung.era).map_err(|unknown| unknown.to_string())?;
-            let profiles = rung.wing.profiles().len();
-            if rung.micros.len() != profiles || rung.found.iter().any(|found| found.first.len() != profiles) {
+        let stored: ResultsFile = serde_json::from_str(text).map_err(|error| not_read(&error))?;
+        for results in &stored.rungs {
+            kafka::era::Era::parse(&results.era).map_err(|unknown| unknown.to_string())?;
+            let profiles = results.wing.fault_profiles().len();
+            if results.micros.len() != profiles
+                || results.found.iter().any(|found| found.first.len() != profiles)
+            {
                 return Err(format!(
                     "the bug category `{category}` has {profiles} fault profiles, but the stored results \
                      for release {kafka_release} list a different number of profiles",
-                    category = rung.wing,
-                    kafka_release = rung.era
+                    category = results.wing,
+                    kafka_release = results.era
                 ));
             }
         }
-        Ok(book)
+        Ok(stored)
     }
 
-    /// Serializes the stored results of random test runs as JSON, with one line for each cause of failure.
+    /// Serializes the stored results of trials as JSON, with one line for each cause of failure.
     pub fn text(&self) -> String {
         let mut text = format!(
             "{{\n  \"grammar\": {format_version},\n  \"version\": {program_version:?},\n  \"rungs\": [",
             format_version = self.grammar,
             program_version = self.version
         );
-        for (index, rung) in self.rungs.iter().enumerate() {
+        for (index, results) in self.rungs.iter().enumerate() {
             let ReleaseResults {
                 era,
-                wing,
+                wing: category,
                 fingerprint,
                 trials,
                 failing,
@@ -312,9 +314,9 @@ impl ResultsFile {
                 named,
                 micros,
                 found,
-            } = rung;
+            } = results;
             let bug_category_field =
-                if is_default(wing) { String::new() } else { format!(" \"wing\": {},", json(wing)) };
+                if is_default(category) { String::new() } else { format!(" \"wing\": {},", json(category)) };
             if index > 0 {
                 text.push(',');
             }
@@ -373,31 +375,31 @@ mod tests {
 
     #[test]
     fn a_results_file_round_trips() {
-        let mut book = ResultsFile::default();
+        let mut stored = ResultsFile::default();
         for release in [RELEASES[9], RELEASES[3]] {
-            let (rung, was_stale) = book.continued(Wing::Replication, release, "0123");
+            let (results, was_stale) = stored.continued(BugCategory::Replication, release, "0123");
             assert!(!was_stale);
-            rung.trials = 7;
-            rung.find_mut("truncation=to-epoch-end").first[1][3] = Some(12);
-            rung.find_mut("a=b").shrunk = Some(Shrunk { line: "l".to_owned(), before: 9, steps: 3 });
-            rung.named.push(Unattributed { line: "l".to_owned(), fails_by: "\"quoted\"".to_owned() });
+            results.trials = 7;
+            results.find_mut("truncation=to-epoch-end").first[1][3] = Some(12);
+            results.find_mut("a=b").shrunk = Some(Shrunk { line: "l".to_owned(), before: 9, steps: 3 });
+            results.named.push(Unattributed { line: "l".to_owned(), fails_by: "\"quoted\"".to_owned() });
         }
-        book.planted.push(Mutation {
+        stored.planted.push(Mutation {
             mutation: "m".to_owned(),
             era: "3.9.2".to_owned(),
             fingerprint: "f".to_owned(),
             trials: 3,
             found: Some(Catch { line: "l".to_owned(), fails_by: vec!["p".to_owned()] }),
         });
-        assert_eq!(ResultsFile::parse(&book.text()), Ok(book.clone()), "{}", book.text());
-        assert!(book.rungs[0].era < book.rungs[1].era);
-        assert_eq!(book.rungs[0].found[0].cause, "a=b");
-        let (rung, was_stale) = book.continued(Wing::Replication, RELEASES[3], "4567");
-        assert!(was_stale && rung.trials == 0);
-        book.continued(Wing::Clients, RELEASES[3], "4567").0.trials = 5;
-        assert_eq!(ResultsFile::parse(&book.text()), Ok(book.clone()), "{}", book.text());
-        assert_eq!(book.rung(Wing::Clients, RELEASES[3]).map(|rung| rung.trials), Some(5));
-        assert_eq!(book.of_wing(Wing::Replication).count(), 2);
+        assert_eq!(ResultsFile::parse(&stored.text()), Ok(stored.clone()), "{}", stored.text());
+        assert!(stored.rungs[0].era < stored.rungs[1].era);
+        assert_eq!(stored.rungs[0].found[0].cause, "a=b");
+        let (results, was_stale) = stored.continued(BugCategory::Replication, RELEASES[3], "4567");
+        assert!(was_stale && results.trials == 0);
+        stored.continued(BugCategory::Clients, RELEASES[3], "4567").0.trials = 5;
+        assert_eq!(ResultsFile::parse(&stored.text()), Ok(stored.clone()), "{}", stored.text());
+        assert_eq!(stored.results(BugCategory::Clients, RELEASES[3]).map(|results| results.trials), Some(5));
+        assert_eq!(stored.of_category(BugCategory::Replication).count(), 2);
     }
 
     #[test]

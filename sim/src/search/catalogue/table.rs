@@ -1,7 +1,7 @@
 //! Formats the results of the bug catalogue as text, Markdown or JSON. There are tables of real Kafka bugs, of Kafka
 //! releases, and of bugs that were deliberately added to test the checkers.
 
-use super::category::Wing;
+use super::category::BugCategory;
 use super::flaws::{FLAWS, Flaw};
 use super::planted::mutations;
 use super::results_file::{Found, ReleaseResults, ResultsFile};
@@ -11,51 +11,50 @@ use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// How quickly the random test runs of one fault profile (a set of faults to inject) find a bug.
+/// How quickly the trials of one profile find a bug.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Search {
-    /// The fault profile (the set of faults to inject) that was used to search for the bug. The value is an index into
-    /// the list of profiles of the bug's category.
+    /// The profile that was used to search for the bug. The value is an index into the list of profiles of the bug's
+    /// category.
     pub profile: usize,
-    /// The number of test runs that each search needed to find the bug, in ascending order. The searches are
-    /// independent, and each uses its own range of seeds. Searches that have not found the bug are `None` and come
-    /// last.
+    /// The number of trials that each search needed to find the bug, in ascending order. The searches are independent,
+    /// and each uses its own range of seeds. Searches that have not found the bug are `None` and come last.
     pub trials: [Option<u64>; BASES],
-    /// The processor time of one random test run, in microseconds.
+    /// The processor time of one trial, in microseconds.
     pub micros: u64,
 }
 
 impl Search {
-    /// Returns the median number of random test runs needed to find the bug. The median is taken over several
-    /// independent searches, each with its own range of seeds.
+    /// Returns the median number of trials needed to find the bug. The median is taken over several independent
+    /// searches, each with its own range of seeds.
     pub fn median(&self) -> Option<u64> {
         self.trials[BASES / 2]
     }
 
-    /// Returns the 90th percentile of the number of random test runs needed to find the bug. The percentile is taken
-    /// over several independent searches, each with its own range of seeds.
+    /// Returns the 90th percentile of the number of trials needed to find the bug. The percentile is taken over several
+    /// independent searches, each with its own range of seeds.
     pub fn most(&self) -> Option<u64> {
         self.trials[(BASES * 9).div_ceil(10) - 1]
     }
 }
 
-/// Returns the search results of the fault profile that finds a bug in the fewest random test runs. Returns `None` if
-/// no profile found the bug.
+/// Returns the search results of the profile that finds a bug in the fewest trials. Returns `None` if no profile found
+/// the bug.
 ///
-/// A fault profile is a set of faults to inject. Each profile is used for several independent searches, each with its
-/// own range of seeds. Profiles are compared by these criteria, in order:
+/// Each profile is used for several independent searches, each with its own range of seeds. Profiles are compared by
+/// these criteria, in order:
 ///
 /// 1. The lowest median number of runs that a search needed.
 /// 2. The most searches that found the bug.
 /// 3. The fewest runs in the slowest search, and then in the fastest search.
 /// 4. The earliest position in the list of profiles.
-pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
+pub fn search(results: &ReleaseResults, found: &Found) -> Option<Search> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
         trials.sort_by_key(|first| first.unwrap_or(u64::MAX));
         let profiles = found.first.len() as u64;
-        let own = rung.trials / profiles + u64::from(rung.trials % profiles > profile as u64);
-        Search { profile, trials, micros: rung.micros[profile] / own.max(1) }
+        let own = results.trials / profiles + u64::from(results.trials % profiles > profile as u64);
+        Search { profile, trials, micros: results.micros[profile] / own.max(1) }
     };
     let key = |search: &Search| {
         let last = |first: Option<u64>| first.unwrap_or(u64::MAX);
@@ -66,26 +65,25 @@ pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
     all.min_by_key(key)
 }
 
-/// The input for the bug catalogue's tables: the stored results of random test runs, and which of those results are
-/// outdated.
+/// The input for the bug catalogue's tables: the stored results of trials, and which of those results are outdated.
 pub struct Museum<'a> {
-    /// The contents of the bug catalogue's results file: how many random tests were run, and which bugs they found.
+    /// The contents of the bug catalogue's results file: how many trials were run, and which bugs they found.
     pub book: &'a ResultsFile,
-    /// The Kafka releases whose stored counts of random test runs are outdated. A change to the simulator, the scenario
-    /// generator or the modelled release differences makes the counts outdated.
-    pub stale: BTreeSet<(Wing, Release)>,
+    /// The Kafka releases whose stored counts of trials are outdated. A change to the simulator, the scenario generator
+    /// or the modelled release differences makes the counts outdated.
+    pub stale: BTreeSet<(BugCategory, Release)>,
 }
 
-/// A table row: one Kafka bug, and the results of the random test runs that looked for it.
+/// A table row: one Kafka bug, and the results of the trials that looked for it.
 struct Row<'a> {
     flaw: &'a Flaw,
     with: Release,
     without: Option<Release>,
-    rung: Option<&'a ReleaseResults>,
+    results: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
     search: Option<Search>,
-    /// The control results, from the next tested Kafka release without the bug: the total number of random test runs,
-    /// and the number of runs that failed without a known cause.
+    /// The control results, from the next tested Kafka release without the bug: the total number of trials, and the
+    /// number of runs that failed without a known cause.
     quiet: Option<(u64, u64)>,
 }
 
@@ -100,19 +98,19 @@ impl Museum<'_> {
     fn rows(&self) -> Vec<Row<'_>> {
         let row = |flaw: &'static Flaw| {
             let (with, without) = flaw.seen_in(self.book);
-            let wing = flaw.wing();
-            let without = without.and_then(|release| wing.rung_of(release));
-            let rung = self.book.rung(wing, with);
-            let found = rung.and_then(|rung| rung.find(&flaw.key()));
-            let search = rung.zip(found).and_then(|(rung, found)| search(rung, found));
-            let quiet = without.and_then(|release| self.book.rung(wing, release));
-            let quiet = quiet.map(|rung| (rung.trials, rung.unattributed));
-            Row { flaw, with, without, rung, found, search, quiet }
+            let category = flaw.category();
+            let without = without.and_then(|release| category.tested_release_of(release));
+            let results = self.book.results(category, with);
+            let found = results.and_then(|results| results.find(&flaw.key()));
+            let search = results.zip(found).and_then(|(results, found)| search(results, found));
+            let quiet = without.and_then(|release| self.book.results(category, release));
+            let quiet = quiet.map(|results| (results.trials, results.unattributed));
+            Row { flaw, with, without, results, found, search, quiet }
         };
         FLAWS.iter().map(row).collect()
     }
 
-    /// Returns a table of the Kafka bugs that the random test runs have found.
+    /// Returns a table of the Kafka bugs that the trials have found.
     fn flaws(&self, name: fn(&Flaw) -> String) -> Vec<Vec<String>> {
         let titles = [
             "bug",
@@ -130,9 +128,9 @@ impl Museum<'_> {
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         for row in self.rows() {
             let Some(search) = &row.search else { continue };
-            let runs_per_search = row.rung.map_or(0, |rung| rung.trials / round(rung.wing));
+            let runs_per_search = row.results.map_or(0, |results| results.trials / round(results.wing));
             // The bug is searched for several times, each time with a different range of seeds. If a search has not
-            // found the bug after N test runs, the table shows `> N`.
+            // found the bug after N trials, the table shows `> N`.
             let total_searches = BASES;
             let successful_searches = search.trials.iter().flatten().count();
             let trials =
@@ -155,13 +153,13 @@ impl Museum<'_> {
                     format!("{run_count}, {failures_without_known_cause} unattributed")
                 }
             });
-            let mark = if self.stale.contains(&(row.flaw.wing(), row.with)) { "*" } else { "" };
+            let mark = if self.stale.contains(&(row.flaw.category(), row.with)) { "*" } else { "" };
             rows.push(vec![
                 name(row.flaw),
                 row.flaw.source().to_owned(),
                 format!("{}{mark}", row.with),
                 row.without.map_or_else(|| row.flaw.end().to_string(), |release| release.to_string()),
-                row.flaw.wing().profiles()[search.profile].to_string(),
+                row.flaw.category().fault_profiles()[search.profile].to_string(),
                 row.found.and_then(|found| found.properties.first()).cloned().unwrap_or_default(),
                 half,
                 trials(search.most()),
@@ -173,14 +171,14 @@ impl Museum<'_> {
         rows
     }
 
-    /// Returns a line for each Kafka bug that the random test runs did not find, with the reason.
+    /// Returns a line for each Kafka bug that the trials did not find, with the reason.
     fn unfound(&self) -> Vec<String> {
         let rows = self.rows();
         let unfound = rows.iter().filter(|row| row.search.is_none());
         let line = |row: &Row<'_>| {
             let (ticket, scenario, reason) = (row.flaw.source(), row.flaw.scenario, row.flaw.unfound);
             let release = row.with;
-            let line = match row.rung.map(|rung| rung.trials) {
+            let line = match row.results.map(|results| results.trials) {
                 Some(run_count) => format!(
                     "{ticket} ({scenario}): the bug was not found in {run_count} random runs of \
                      Kafka {release}. {reason}"
@@ -196,24 +194,24 @@ impl Museum<'_> {
         unfound.map(line).collect()
     }
 
-    fn rungs(&self) -> Vec<Vec<String>> {
+    fn releases(&self) -> Vec<Vec<String>> {
         let titles = ["release", "category", "trials", "failing", "unattributed", "causes"];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
-        for rung in &self.book.rungs {
-            let mut found: Vec<&Found> = rung.found.iter().collect();
+        for results in &self.book.rungs {
+            let mut found: Vec<&Found> = results.found.iter().collect();
             found.sort_by_key(|found| u64::MAX - found.trials);
             let named = |found: &&Found| format!("{} {}", rule_of(&found.cause), found.trials);
             let causes: Vec<String> = found.iter().map(named).collect();
             let is_stale = self
                 .stale
                 .iter()
-                .any(|(wing, release)| *wing == rung.wing && release.to_string() == rung.era);
+                .any(|(category, release)| *category == results.wing && release.to_string() == results.era);
             rows.push(vec![
-                format!("{}{}", rung.era, if is_stale { "*" } else { "" }),
-                rung.wing.to_string(),
-                rung.trials.to_string(),
-                rung.failing.to_string(),
-                rung.unattributed.to_string(),
+                format!("{}{}", results.era, if is_stale { "*" } else { "" }),
+                results.wing.to_string(),
+                results.trials.to_string(),
+                results.failing.to_string(),
+                results.unattributed.to_string(),
                 causes.join(", "),
             ]);
         }
@@ -235,35 +233,33 @@ impl Museum<'_> {
         rows
     }
 
-    /// Returns a summary line for each category of bugs for which random tests have been run.
+    /// Returns a summary line for each category of bugs for which trials have been run.
     fn totals(&self) -> Vec<String> {
-        let of_wing = |wing: Wing| {
-            let sum = |of: fn(&ReleaseResults) -> u64| self.book.of_wing(wing).map(of).sum::<u64>();
-            let (run_count, unattributed) = (sum(|rung| rung.trials), sum(|rung| rung.unattributed));
-            let fewest_runs = self.book.of_wing(wing).map(|rung| rung.trials).min()?;
-            let in_releases = match self.book.of_wing(wing).count() {
+        let of_category = |category: BugCategory| {
+            let sum = |of: fn(&ReleaseResults) -> u64| self.book.of_category(category).map(of).sum::<u64>();
+            let (run_count, unattributed) =
+                (sum(|results| results.trials), sum(|results| results.unattributed));
+            let fewest_runs = self.book.of_category(category).map(|results| results.trials).min()?;
+            let in_releases = match self.book.of_category(category).count() {
                 1 => "in one release".to_owned(),
                 release_count => {
                     format!("in {release_count} releases, at least {fewest_runs} runs per release")
                 }
             };
-            let bug_category = wing;
             Some(match unattributed {
-                0 => format!(
-                    "{bug_category}: {run_count} runs {in_releases}: 0 failures without a known cause"
-                ),
+                0 => format!("{category}: {run_count} runs {in_releases}: 0 failures without a known cause"),
                 count => format!(
-                    "{bug_category}: {run_count} runs {in_releases}; \
+                    "{category}: {run_count} runs {in_releases}; \
                      failures without a known cause (unattributed): {count}"
                 ),
             })
         };
-        Wing::ALL.into_iter().filter_map(of_wing).collect()
+        BugCategory::ALL.into_iter().filter_map(of_category).collect()
     }
 
     fn stale(&self) -> Option<String> {
         let stale: Vec<String> =
-            self.stale.iter().map(|(wing, release)| format!("{release} ({wing})")).collect();
+            self.stale.iter().map(|(category, release)| format!("{release} ({category})")).collect();
         (!stale.is_empty()).then(|| {
             let releases = stale.join(", ");
             format!(
@@ -274,7 +270,7 @@ impl Museum<'_> {
         })
     }
 
-    /// Formats the bug catalogue's tables of Kafka bugs and test results as plain text.
+    /// Formats the bug catalogue's tables of Kafka bugs and their results as plain text.
     pub fn text(&self) -> String {
         let mut text = table(&self.flaws(Flaw::sentence), &[0, 5]);
         text += &format!("\n{}\n", wrapped(LEGEND, PAGE).join("\n"));
@@ -286,12 +282,12 @@ impl Museum<'_> {
                 text += &format!("  {}\n", lines.join("\n    "));
             }
         }
-        text += &format!("\n{}", table(&self.rungs(), &[5]));
+        text += &format!("\n{}", table(&self.releases(), &[5]));
         if !mutations().is_empty() {
             text += &format!("\n{}", table(&self.planted(), &[1, 0]));
         }
-        for rung in &self.book.rungs {
-            for one in &rung.named {
+        for results in &self.book.rungs {
+            for one in &results.named {
                 let (replay_command, failure_description) = (&one.line, &one.fails_by);
                 text += &format!("\n{replay_command}  # {failure_description}");
             }
@@ -300,7 +296,7 @@ impl Museum<'_> {
         text + &format!("\n{}\n{stale}", self.totals().join("\n"))
     }
 
-    /// Formats the bug catalogue's tables of Kafka bugs and test results as Markdown.
+    /// Formats the bug catalogue's tables of Kafka bugs and their results as Markdown.
     pub fn markdown(&self) -> String {
         let mut text = markdown_table(
             &self.flaws(|flaw| format!("[{}](scenarios/{}.json)", flaw.sentence(), flaw.scenario)),
@@ -318,7 +314,7 @@ impl Museum<'_> {
         text + &format!("\n{}.\n{stale}", self.totals().join(".\n"))
     }
 
-    /// Returns the bug catalogue as JSON: one object for each Kafka bug, and the whole file of stored test results.
+    /// Returns the bug catalogue as JSON: one object for each Kafka bug, and the whole file of stored results.
     pub fn json(&self) -> Value {
         let rows = self.rows().into_iter().map(|row| {
             json!({
@@ -327,7 +323,7 @@ impl Museum<'_> {
                 "scenario": row.flaw.scenario,
                 "era": row.with.to_string(),
                 "mended": row.without.map(|release| release.to_string()),
-                "profile": row.search.as_ref().map(|search| row.flaw.wing().profiles()[search.profile].name()),
+                "profile": row.search.as_ref().map(|search| row.flaw.category().fault_profiles()[search.profile].name()),
                 "properties": row.found.map(|found| &found.properties),
                 "trials": row.search.as_ref().map(|search| search.trials),
                 "median": row.search.as_ref().and_then(Search::median),
@@ -337,15 +333,15 @@ impl Museum<'_> {
                 "steps_written": row.flaw.steps(),
                 "quiet": row.quiet.map(|(trials, _)| trials),
                 "alarms": row.quiet.map(|(_, unattributed)| unattributed),
-                "stale": self.stale.contains(&(row.flaw.wing(), row.with)),
+                "stale": self.stale.contains(&(row.flaw.category(), row.with)),
             })
         });
         json!({ "flaws": rows.collect::<Vec<_>>(), "book": self.book })
     }
 }
 
-/// Shortens the name of a failure's cause for display: `truncation=to-epoch-end` (a Kafka behaviour and its value after
-/// the fix) becomes `truncation`. A name without `=` is returned unchanged.
+/// Shortens the name of a failure's cause for display: `truncation=to-epoch-end` (a rule and its value after the fix)
+/// becomes `truncation`. A name without `=` is returned unchanged.
 fn rule_of(cause: &str) -> &str {
     cause.split('=').next().unwrap_or(cause)
 }
@@ -357,17 +353,17 @@ mod tests {
 
     #[test]
     fn the_fastest_profile_has_the_lowest_median() {
-        let mut rung = ReleaseResults::new(Wing::Replication, kafka::era::RELEASES[0], "f");
-        rung.trials = 100 * round(Wing::Replication);
-        rung.micros = vec![90_000, 1, 1, 1];
-        assert_eq!(search(&rung, rung.clone().find_mut("a")), None);
-        let mut found = rung.find_mut("a").clone();
+        let mut results = ReleaseResults::new(BugCategory::Replication, kafka::era::RELEASES[0], "f");
+        results.trials = 100 * round(BugCategory::Replication);
+        results.micros = vec![90_000, 1, 1, 1];
+        assert_eq!(search(&results, results.clone().find_mut("a")), None);
+        let mut found = results.find_mut("a").clone();
         for base in 0..BASES {
             found.first[0][base] = (base != 4).then_some(base as u64 + 10);
             found.first[1][base] = (base > 4).then_some(1);
         }
         found.first[2] = [Some(90); BASES];
-        let search = search(&rung, &found).expect("the cause was found");
+        let search = search(&results, &found).expect("the cause was found");
         assert_eq!((search.profile, search.median(), search.most()), (0, Some(15), None));
         assert_eq!(search.micros, 100);
     }

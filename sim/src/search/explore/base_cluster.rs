@@ -10,9 +10,9 @@
 //!    have long timeouts, the end of the scenario is extended so that those timeouts can expire.
 
 use super::draw::{Draws, Purpose};
-use super::profile::{AnyProfile, Profile};
-use super::settings::{CONSUMER, Shape, broker, cluster_for, millis};
-use super::{log, quorum};
+use super::profile::Profile;
+use super::settings::{CONSUMER, Shape, broker, millis};
+use super::{log, quorum, settings};
 use crate::scenarios::cluster::{ClientSpec, Cluster, Disks, Network, TopicSpec};
 use crate::scenarios::file::{Scenario, Verdict};
 use crate::scenarios::given::{self, Given};
@@ -35,8 +35,8 @@ use std::path::Path;
 
 /// The cluster and settings that the user gives as the basis for generated scenarios. By default the user gives
 /// neither, and both are generated randomly.
-#[derive(Clone, PartialEq, Debug, Default)]
-pub struct BaseCluster {
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BaseCluster {
     /// The user's cluster, from `--cluster`.
     pub cluster: Option<Own>,
     /// The user's settings, from `--set`.
@@ -44,19 +44,21 @@ pub struct BaseCluster {
 }
 
 /// A cluster that is read from the user's scenario file, and on which randomly generated scenarios then run.
-#[derive(Clone, PartialEq, Debug)]
-pub struct Own {
+#[derive(Clone, Debug)]
+pub(crate) struct Own {
     /// The path of the scenario file that defines the user's cluster, as the user gave it.
     pub file: String,
     /// The cluster that the user's scenario file defines.
     pub cluster: Cluster,
+    /// The applications and the traffic of the file. `None` if it has no application step.
+    pub applications: Option<OwnApplications>,
 }
 
 /// The maximum number of partitions that receive the random workload. The other partitions stay idle.
 const BUSY: usize = 10;
 
-/// How many sample scenarios are generated to check the user's settings before the test runs start. A `--set` setting
-/// is rejected if it applies to no broker, client or topic in any sample.
+/// How many sample scenarios are generated to check the user's settings before the trials start. A `--set` setting is
+/// rejected if it applies to no broker, client or topic in any sample.
 const SAMPLED_PLANS: u64 = 32;
 
 /// Randomly generated client settings are removed when they conflict with the user's settings. The consumer settings in
@@ -78,7 +80,7 @@ const WAITS: [(ConfigKind, &[&str]); 2] = [
 
 /// The longest client timeout that the scenario generator chooses, in milliseconds. The recovery period at the end of
 /// every generated scenario is long enough for this timeout to expire.
-const DRAWN_WAIT: u64 = 25_000;
+const GENERATED_WAIT: u64 = 25_000;
 
 /// The maximum time that is added to the end of a generated scenario to let long client timeouts expire. A longer wait
 /// could exceed the limit of 15 simulated minutes for a run.
@@ -89,35 +91,22 @@ impl Own {
     ///
     /// # Errors
     /// If the file is not valid for this release, or random scenarios cannot be generated for its cluster.
-    pub fn read(file: &str, era: &Era) -> Result<Own, Problem> {
-        Own::read_for(file, era, Profile::default().into())
+    pub fn read(file: &str, era: &Era, profile: Profile) -> Result<Own, Problem> {
+        Own::of(parse(Source::read(Path::new(file))?)?, file, era, profile)
     }
 
-    /// Reads the cluster from the user's scenario file, and checks that random scenarios of the fault profile `profile`
-    /// can run on it. Unlike [`Own::read`], this accepts a cluster whose topics are all compacted, provided that the
-    /// profile is `log`.
-    pub(crate) fn read_for(file: &str, era: &Era, profile: AnyProfile) -> Result<Own, Problem> {
-        Own::of_for(parse(Source::read(Path::new(file))?)?, file, era, profile)
-    }
-
-    /// Takes the cluster definition from the user's scenario file, which has already been parsed. `file` is the file's
-    /// path.
+    /// Takes the cluster and the applications from a parsed scenario file. `file` is the file's path.
     ///
     /// # Errors
-    /// If the file is not valid for this Kafka release, or random scenarios cannot be generated for its cluster (as in
-    /// [`Own::read`]).
-    pub fn of(parsed: Parsed, file: &str, era: &Era) -> Result<Own, Problem> {
-        Own::of_for(parsed, file, era, Profile::default().into())
-    }
-
-    /// Extracts the cluster from the user's parsed scenario file. Checks that random scenarios of `profile` can run on
-    /// that cluster. Unlike [`Own::of`], this function can accept a cluster with only compacted topics, but only for
-    /// the profile `log`.
-    pub(crate) fn of_for(parsed: Parsed, file: &str, era: &Era, profile: AnyProfile) -> Result<Own, Problem> {
-        let ready = validate(parsed, Some(era), &[])?;
-        let mut own = Own { file: file.to_owned(), cluster: ready.scenario().cluster.clone() };
+    /// If the file is not valid for this release, or plans of the profile cannot be generated for its cluster.
+    pub fn of(parsed: Parsed, file: &str, era: &Era, profile: Profile) -> Result<Own, Problem> {
+        let validated = validate(parsed, Some(era), &[])?;
+        let applications = Some(OwnApplications::of(&validated))
+            .filter(|own| !own.steps.is_empty() || !own.left_out.is_empty());
+        let mut own =
+            Own { file: file.to_owned(), cluster: validated.scenario().cluster.clone(), applications };
         for (_, spec) in &mut own.cluster.topics.0 {
-            *spec = ready.names.with_defaults(spec);
+            *spec = validated.names.with_defaults(spec);
         }
         let names: Vec<&str> = own.cluster.brokers.0.names().collect();
         let expected: Vec<String> = (0..names.len() as u32).map(broker).collect();
@@ -130,14 +119,13 @@ impl Own {
             let problem =
                 Problem::new(format!("{file}: the cluster has no topic that random records can be sent to"));
             return Err(problem.help(match profile {
-                AnyProfile::Log => "add a topic under `cluster`",
+                Profile::Log => "add a topic under `cluster`",
                 _ => {
                     "add a topic that is not compacted under `cluster`; only the profile `log` writes to \
                       compacted topics"
                 }
             }));
         }
-        own.store(&OwnApplications::of(&ready));
         Ok(own)
     }
 
@@ -145,24 +133,24 @@ impl Own {
     /// is taken from the randomly generated cluster.
     fn with(
         &self,
-        drawn: Cluster,
+        generated: Cluster,
         shape: &mut Shape,
         draws: &Draws,
         era: &Era,
-        profile: AnyProfile,
+        profile: Profile,
     ) -> Cluster {
-        let mut own = self.plain_cluster();
-        if profile == AnyProfile::Log {
-            log::complete_own_cluster(&mut own, &drawn.settings);
+        let mut own = self.cluster.clone();
+        if profile == Profile::Log {
+            log::complete_own_cluster(&mut own, &generated.settings);
         }
         shape.brokers = own.brokers.0.0.len() as u32;
         let draw = draws.about(Purpose::Shape, 2);
         own.controller_at.get_or_insert_with(|| broker(draw.up_to(0, u64::from(shape.brokers) - 1) as u32));
         if own.network == Network::default() {
-            own.network = drawn.network.clone();
+            own.network = generated.network.clone();
         }
         if own.disks == Disks::default() {
-            own.disks = drawn.disks.clone();
+            own.disks = generated.disks.clone();
         }
         let mut partitions = Vec::new();
         for (index, (name, spec)) in own.topics.0.iter_mut().enumerate() {
@@ -182,13 +170,13 @@ impl Own {
         partitions.rotate_left(first);
         partitions.truncate(BUSY);
         shape.partitions = partitions;
-        self.clients(drawn, &mut own, shape);
+        self.clients(generated, &mut own, shape);
         own
     }
 
     /// Keeps the clients that the user's cluster file defines. If the file lacks a type of client, adds the randomly
     /// generated clients of that type.
-    fn clients(&self, drawn: Cluster, own: &mut Cluster, shape: &mut Shape) {
+    fn clients(&self, generated: Cluster, own: &mut Cluster, shape: &mut Shape) {
         let is = |kind, (name, spec): &(String, ClientSpec)| ClientKind::of_client(name, spec) == Some(kind);
         let has_producers = own.clients.0.iter().any(|client| is(ClientKind::Producer, client));
         let has_transactions = |spec: &ClientSpec| spec.settings.get("transactional.id").is_some();
@@ -203,10 +191,10 @@ impl Own {
         let members = members.filter_map(|(name, spec)| Some((name.clone(), wanted(spec)?)));
         let members: Vec<_> = members.collect();
         let has_members = !members.is_empty();
-        let drawn_members = std::mem::replace(&mut shape.members, members);
+        let generated_members = std::mem::replace(&mut shape.members, members);
         shape.second_consumer &= own.clients.get(CONSUMER).is_none();
-        for (name, mut spec) in drawn.clients.0 {
-            let is_member = drawn_members.iter().any(|(member, _)| *member == name);
+        for (name, mut spec) in generated.clients.0 {
+            let is_member = generated_members.iter().any(|(member, _)| *member == name);
             let is_missing = match ClientKind::of(&name) {
                 Some(ClientKind::Producer) if has_transactions(&spec) => !has_transactional,
                 Some(ClientKind::Producer) => !has_producers,
@@ -227,9 +215,9 @@ impl Own {
         // If the randomly generated cluster defines `__consumer_offsets` or `__transaction_state`, add that topic to
         // the user's cluster too, unless it is already there.
         for topic in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] {
-            if let (Some(drawn), None) = (drawn.topics.get(topic), own.topics.get(topic)) {
+            if let (Some(generated), None) = (generated.topics.get(topic), own.topics.get(topic)) {
                 let replicas = (0..shape.brokers.min(3) as i32).collect();
-                let spec = TopicSpec { assignment: Some(vec![replicas]), ..drawn.clone() };
+                let spec = TopicSpec { assignment: Some(vec![replicas]), ..generated.clone() };
                 own.topics.0.push((topic.to_owned(), spec));
             }
         }
@@ -238,8 +226,8 @@ impl Own {
 
 /// Returns whether the random workload can produce to a topic. A compacted topic requires keys, and the workload gives
 /// every record a key only with `--profile log`.
-fn accepts_random_records(name: &str, spec: &TopicSpec, profile: AnyProfile) -> bool {
-    if profile == AnyProfile::Log {
+fn accepts_random_records(name: &str, spec: &TopicSpec, profile: Profile) -> bool {
+    if profile == Profile::Log {
         return !log::is_internal(name);
     }
     let policy = spec.settings.get("cleanup.policy");
@@ -263,7 +251,7 @@ fn place(spec: &mut TopicSpec, brokers: u32, start: u64, era: &Era) {
 
 impl BaseCluster {
     /// Returns true if the user gave neither a cluster nor settings, so that both are generated randomly.
-    pub fn is_drawn(&self) -> bool {
+    pub fn is_generated(&self) -> bool {
         self.cluster.is_none() && self.set.is_empty()
     }
 
@@ -272,16 +260,12 @@ impl BaseCluster {
     /// # Errors
     /// If a setting is invalid, or applies to no broker, client or topic.
     pub fn check(&self, era: &Era, profile: Profile) -> Result<(), Problem> {
-        self.check_for(era, profile.into())
-    }
-
-    pub(super) fn check_for(&self, era: &Era, profile: AnyProfile) -> Result<(), Problem> {
-        profile.base().check(era)?;
+        profile.check(era)?;
         let can = |set: &[Given]| {
-            let ground = BaseCluster { set: set.to_vec(), ..self.clone() };
+            let base = BaseCluster { set: set.to_vec(), ..self.clone() };
             let mut first = None;
             for seed in 1..=SAMPLED_PLANS {
-                match ground.try_build(&Draws::new(seed), era, profile) {
+                match base.try_build(&Draws::new(seed), era, profile) {
                     Ok(_) => return Ok(()),
                     Err(problem) => first = first.or(Some(problem)),
                 }
@@ -292,20 +276,17 @@ impl BaseCluster {
         can(&self.set)
     }
 
-    /// Returns warnings for the user about settings with which the random test runs are unlikely to find failures.
+    /// Returns warnings for the user about settings with which the trials are unlikely to find failures.
     pub fn notes(&self, era: &Era, profile: Profile) -> Vec<String> {
-        self.notes_for(era, profile.into())
-    }
-
-    pub(super) fn notes_for(&self, era: &Era, profile: AnyProfile) -> Vec<String> {
-        if self.is_drawn() {
+        if self.is_generated() {
             return Vec::new();
         }
         let seeds = 1..=SAMPLED_PLANS;
         let shapes: Vec<Shape> =
             seeds.map(|seed| self.build_cluster(&Draws::new(seed), era, profile).1).collect();
-        let mut notes = Vec::from_iter(self.cluster.as_ref().and_then(|own| own.applications()?.warning()));
-        if profile.base().has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
+        let mut notes =
+            Vec::from_iter(self.cluster.as_ref().and_then(|own| own.applications.as_ref()?.warning()));
+        if profile.has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
             notes.push(
                 "with min.insync.replicas=1 Kafka guarantees nothing after a power loss, so few of \
                      the generated scenarios include a power loss"
@@ -323,9 +304,9 @@ impl BaseCluster {
 
     /// Returns the cluster for a generated scenario, and its [`Shape`]. The shape summarizes the cluster for the
     /// workload and fault generators.
-    pub(super) fn build_cluster(&self, draws: &Draws, era: &Era, profile: AnyProfile) -> (Cluster, Shape) {
-        if self.is_drawn() {
-            return cluster_for(draws, era, profile);
+    pub(super) fn build_cluster(&self, draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+        if self.is_generated() {
+            return settings::cluster(draws, era, profile);
         }
         let mut left = self.clone();
         // A setting from the user may apply to a client, broker or topic that this generated scenario does not have.
@@ -346,16 +327,16 @@ impl BaseCluster {
         left.try_build(draws, era, profile).expect("a generated scenario without user settings is valid")
     }
 
-    fn try_build(&self, draws: &Draws, era: &Era, profile: AnyProfile) -> Result<(Cluster, Shape), Problem> {
-        let (drawn, mut shape) = cluster_for(draws, era, profile);
+    fn try_build(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
+        let (generated, mut shape) = settings::cluster(draws, era, profile);
         let mut built = match &self.cluster {
-            Some(own) => own.with(drawn, &mut shape, draws, era, profile),
-            None => drawn,
+            Some(own) => own.with(generated, &mut shape, draws, era, profile),
+            None => generated,
         };
-        if matches!(profile, AnyProfile::Log | AnyProfile::Load) {
+        if profile.needs_own_workload() {
             log::yield_to_given(&mut built, &self.set);
         }
-        if profile.base() == Profile::Quorum && !quorum::has_quorum(&built, era) {
+        if profile == Profile::Quorum && !quorum::has_quorum(&built, era) {
             return Err(Problem::new(
                 "the profile `quorum` needs a KRaft cluster, but this cluster uses ZooKeeper",
             )
@@ -389,7 +370,7 @@ impl BaseCluster {
                 known.strip_suffix(name).is_some_and(|whose| whose.is_empty() || whose.ends_with('.'))
             })
         };
-        let is_drawn =
+        let is_generated =
             |client: &str| self.cluster.as_ref().is_none_or(|own| own.cluster.clients.get(client).is_none());
         let mut problem = None;
         for gives_way in [|name: &str| name.ends_with(".ms"), |_: &str| true] {
@@ -397,7 +378,7 @@ impl BaseCluster {
                 Ok(_) => return Ok(built),
                 Err(found) => problem = problem.or(Some(found)),
             }
-            for (_, spec) in built.clients.0.iter_mut().filter(|(name, _)| is_drawn(name)) {
+            for (_, spec) in built.clients.0.iter_mut().filter(|(name, _)| is_generated(name)) {
                 let stays =
                     |name: &str| is_given(name) || CONSUMER_ROLE_SETTINGS.contains(&name) || !gives_way(name);
                 spec.settings.0.retain(|(name, _)| stays(name));
@@ -412,9 +393,9 @@ impl BaseCluster {
     }
 
     /// Returns a final wait step that lets the user's long client timeouts expire. Returns `None` if no timeout exceeds
-    /// [`DRAWN_WAIT`], because every generated scenario already waits that long.
+    /// [`GENERATED_WAIT`], because every generated scenario already waits that long.
     pub(super) fn rest(&self, built: &Cluster, era: &Era) -> Option<Step> {
-        if self.is_drawn() {
+        if self.is_generated() {
             return None;
         }
         let mut longest = 0;
@@ -429,7 +410,7 @@ impl BaseCluster {
                 longest = waits.chain([longest]).max().unwrap_or(0);
             }
         }
-        (longest > DRAWN_WAIT).then(|| Step::RunFor(Span(millis(2 * longest).min(MAX_FINAL_WAIT))))
+        (longest > GENERATED_WAIT).then(|| Step::RunFor(Span(millis(2 * longest).min(MAX_FINAL_WAIT))))
     }
 }
 
@@ -482,7 +463,7 @@ fn enough_replicas(built: &mut Cluster, era: &Era, shape: &mut Shape) {
 
 /// Updates the scenario generator's summary of the cluster (`shape`) to match the settings of the cluster that will
 /// actually run (`built`).
-fn update_shape(built: &Cluster, era: &Era, profile: AnyProfile, shape: &mut Shape) {
+fn update_shape(built: &Cluster, era: &Era, profile: Profile, shape: &mut Shape) {
     let of_brokers = |name: &str| number(&built.settings, ConfigKind::Broker, era, name);
     let time = |name: &str, known: Micros| of_brokers(name).map_or(known, millis);
     let session = match quorum::has_quorum(built, era) {
@@ -508,8 +489,8 @@ fn update_shape(built: &Cluster, era: &Era, profile: AnyProfile, shape: &mut Sha
     };
     let is_transactional = |spec: &ClientSpec| spec.settings.get("transactional.id").is_some();
     let transactional = producers.clone().filter(|(_, spec)| is_transactional(spec));
-    // The user's cluster file may define transactional producers. Generate transactions for them only if the fault
-    // profile (the selected kind of random test) includes transactions.
+    // The user's cluster file may define transactional producers. Generate transactions for them only if the profile
+    // includes transactions.
     if !shape.transactional.is_empty() {
         shape.transactional = transactional.map(|(name, _)| name.clone()).collect();
     }
@@ -525,8 +506,8 @@ mod tests {
         settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
     }
 
-    fn question(era: &str, profile: Profile, ground: BaseCluster) -> Result<Question, Problem> {
-        Question::read(era, &[], profile.name(), &[])?.on(ground)
+    fn question(era: &str, profile: Profile, base: BaseCluster) -> Result<Question, Problem> {
+        Question::read(era, &[], profile.name(), &[])?.on(base)
     }
 
     #[test]
@@ -537,7 +518,7 @@ mod tests {
             ("request.timeout.ms", "30000"),
             ("u.retention.ms", "1000"),
         ]);
-        for profile in Profile::ALL {
+        for profile in Profile::ALL.into_iter().filter(|profile| !profile.needs_own_workload()) {
             let question = question("3.9", profile, BaseCluster { cluster: None, set: set.clone() }).unwrap();
             for seed in 0..25 {
                 let cluster = question.plan(seed).0.scenario.cluster;
@@ -580,27 +561,46 @@ mod tests {
           "verdicts": { "3.9": "holds" }
         }"#;
         std::fs::write(&file, text).unwrap();
-        let own = Own::read(&file, &Era::parse("3.9").unwrap()).unwrap();
-        let ground = || BaseCluster { cluster: Some(own.clone()), set: Vec::new() };
-        assert!(question("3.9", Profile::Quorum, ground()).is_err(), "it has ZooKeeper");
-        for profile in Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum) {
-            let question = question("3.9", profile, ground()).unwrap();
+        let own = Own::read(&file, &Era::parse("3.9").unwrap(), Profile::default()).unwrap();
+        let base = || BaseCluster { cluster: Some(own.clone()), set: Vec::new() };
+        assert!(question("3.9", Profile::Quorum, base()).is_err(), "it has ZooKeeper");
+        for profile in Profile::ALL
+            .into_iter()
+            .filter(|profile| *profile != Profile::Quorum && !profile.needs_own_workload())
+        {
+            let question = question("3.9", profile, base()).unwrap();
             for seed in 0..25 {
-                let (drawn, _) = question.plan(seed);
-                let cluster = &drawn.scenario.cluster;
+                let (generated, _) = question.plan(seed);
+                let cluster = &generated.scenario.cluster;
                 assert_eq!(cluster.topics.get("orders").unwrap().assignment.as_ref().unwrap().len(), 12);
                 assert_eq!(cluster.clients.get("producer-1"), own.cluster.clients.get("producer-1"));
                 assert!(cluster.clients.get("consumer-1").is_some(), "one consumer reads all partitions");
-                // The printed `trial replay` command line must generate the same scenario again. This must work even if
-                // the name of the cluster file contains a space.
-                let line = question.line(seed, &drawn).to_string();
+                // The printed replay line must generate the same scenario again. This must work even if the name of the
+                // cluster file contains a space.
+                let line = question.line(seed, &generated).to_string();
                 let asked = crate::search::explore::line::read(&[line]).unwrap();
-                assert_eq!(asked.question.plan(seed).0.scenario, drawn.scenario);
+                assert_eq!(asked.question.plan(seed).0.scenario, generated.scenario);
             }
         }
         let question =
             question("3.9", Profile::Elections, BaseCluster { cluster: Some(own), set: Vec::new() }).unwrap();
         assert!(!question.trial(1).fails_by.contains(&crate::search::explore::trial::NEVER_ENDS));
+    }
+
+    #[test]
+    fn plans_are_generated_if_a_file_has_taken_the_names_of_all_group_members() {
+        let text = r#"{
+          "title": "No subscription", "steps": [], "verdicts": { "3.9": "holds" },
+          "cluster": { "brokers": 3, "topics": { "orders": {} }, "clients": { "consumer-3": { "group.id": "g" } } }
+        }"#;
+        let (parsed, era) = (parse(Source::of("x.json", text)).unwrap(), Era::parse("3.9").unwrap());
+        let cluster = Some(Own::of(parsed, "x.json", &era, Profile::Groups).unwrap());
+        let question = question("3.9", Profile::Groups, BaseCluster { cluster, set: Vec::new() }).unwrap();
+        let has_no_member =
+            |seed: &u64| crate::search::explore::plan::generate(&question, *seed).1.members.is_empty();
+        let seeds: Vec<u64> = (1..=20).filter(has_no_member).collect();
+        assert!(!seeds.is_empty());
+        seeds.into_iter().for_each(|seed| drop(question.plan(seed)));
     }
 
     #[test]

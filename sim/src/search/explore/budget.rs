@@ -1,14 +1,13 @@
-//! The fault budget: a limit on how many machines may lose data in a randomly generated scenario, so that Kafka's
-//! durability guarantee still applies.
+//! The fault budget: a limit on how many machines may lose data in a plan, so that Kafka's durability guarantee still
+//! applies.
 //!
 //! Kafka guarantees that a record acknowledged by the whole ISR survives the failure of fewer than
 //! `min.insync.replicas` machines. Killing and restarting a process does not count as such a failure. Losing the page
 //! cache or damaging the disk does. The machine then counts as failed for the whole run, because the scenario generator
 //! cannot know when it will have caught up.
 //!
-//! A run therefore damages fewer machines than the smallest `min.insync.replicas`, unless its fault profile (a preset
-//! of faults) allows more. If more machines are damaged, lost records are reported as an allowed loss caused by power
-//! loss.
+//! A run therefore damages fewer machines than the smallest `min.insync.replicas`, unless its profile allows more. If
+//! more machines are damaged, lost records are reported as an allowed loss caused by power loss.
 
 use super::settings::Shape;
 use crate::scenarios::file::Scenario;

@@ -10,7 +10,7 @@
 
 use super::budget::Budget;
 use super::draw::{Draw, Draws, Purpose};
-use super::faults::{About, Drawing, PATIENCE};
+use super::faults::{About, FaultBuilder, PATIENCE};
 use super::profile::{Family, FaultKind};
 use super::settings::{Shape, broker};
 use super::workload::{Planned, batch, produce};
@@ -21,12 +21,11 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of rounds in a burst (a sequence of related faults on one partition). A round is a group of up to
-/// [`ACTS`] faults and writes.
+/// The maximum number of rounds in a burst. A round is a group of up to [`ACTS`] faults and writes.
 const MOST_ROUNDS: u64 = 4;
 
-/// A burst (a sequence of related faults) is generated in rounds. This is the maximum number of actions in one round:
-/// delaying messages, a write, a leader change and another write.
+/// A burst is generated in rounds. This is the maximum number of actions in one round: delaying messages, a write, a
+/// leader change and another write.
 const ACTS: u32 = 4;
 
 /// The maximum number of actions (such as a leader change) in one burst of faults. Actions are numbered across all
@@ -34,7 +33,7 @@ const ACTS: u32 = 4;
 /// never share numbers.
 const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
-/// The fixed time or the event from which the delays in a burst (a sequence of related faults) are measured.
+/// The fixed time or the event from which the delays in a burst are measured.
 #[derive(Clone)]
 enum Anchor {
     /// A fixed point in simulated time.
@@ -43,49 +42,48 @@ enum Anchor {
     Happens(Box<Condition>),
 }
 
-/// The state of a burst (a sequence of related faults) while it is being generated.
+/// The state of a burst while it is being generated.
 struct BurstState {
     /// The fixed time or the event from which the delay of the next action in this burst of faults is measured.
     anchor: Anchor,
     /// When the next action in this burst of faults starts, as a delay after `anchor` (a fixed time or an event).
     offset: Micros,
-    /// The partition's expected leader epoch after the faults generated so far for this burst (a sequence of related
-    /// faults). Other faults may make the actual epoch higher.
+    /// The partition's expected leader epoch after the faults generated so far for this burst. Other faults may make
+    /// the actual epoch higher.
     epoch: i32,
-    /// The expected controller epoch after the faults generated so far for this burst (a sequence of related faults).
-    /// Other faults may make the actual epoch higher.
+    /// The expected controller epoch after the faults generated so far for this burst. Other faults may make the actual
+    /// epoch higher.
     controller_epoch: i32,
-    /// The faults of this burst (a sequence of related faults) that have not been undone yet. Each tuple holds:
+    /// The faults of this burst that have not been undone yet. Each tuple holds:
     /// - the number of further rounds (groups of [`ACTS`] actions) for which the fault stays active;
     /// - the delay before the fault is undone;
     /// - the scenario steps that undo the fault.
     held: Vec<(u64, Micros, Vec<Step>)>,
-    /// The two fault kinds that this burst (a sequence of related faults) used most recently, so that it can repeat
-    /// them. The key `late` is for faults that delay or drop messages, and the key `change` is for all other faults.
+    /// The two fault kinds that this burst used most recently, so that it can repeat them. The key `late` is for faults
+    /// that delay or drop messages, and the key `change` is for all other faults.
     last: BTreeMap<&'static str, FaultKind>,
     planned: Vec<Planned>,
 }
 
-/// The inputs for generating the bursts of faults in a random test scenario. A burst is a sequence of related faults on
-/// one partition.
-pub struct Bursts<'a> {
+/// The inputs for generating the bursts of faults in a plan. A burst is a sequence of related faults on one partition.
+pub(crate) struct Bursts<'a> {
     /// The source of the random values from which the bursts of faults are generated.
     pub draws: &'a Draws,
     /// The brokers, partitions and clients of the simulated cluster for which faults are generated.
     pub shape: &'a Shape,
-    /// The kinds of faults that this random test run may inject, each with its relative probability of being chosen.
+    /// The kinds of faults that this trial may inject, each with its relative probability of being chosen.
     pub kinds: &'a [(FaultKind, u32)],
     /// The index of the partition that the bursts of faults target.
     pub focus: usize,
-    /// The id of the broker that most faults of this random test run are aimed at.
+    /// The id of the broker that most faults of this trial are aimed at.
     pub victim: i32,
     /// The length of the period in which faults are injected.
     pub window: Micros,
 }
 
 impl Bursts<'_> {
-    /// Generates the steps of the `number`-th burst (a sequence of related faults on one partition).
-    pub fn draw(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
+    /// Generates the steps of the `number`-th burst.
+    pub fn generate(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
         let draw = self.draws.about(Purpose::Burst, number);
         let (anchor, epoch) = self.anchor(draw, number);
         let mut burst = BurstState {
@@ -122,8 +120,8 @@ impl Bursts<'_> {
         burst.planned
     }
 
-    /// Adds the scenario steps that undo the active faults of a burst (a sequence of related faults), one after the
-    /// other. If `all` is true, every fault is undone. Otherwise only the faults that are due to end are undone.
+    /// Adds the scenario steps that undo the active faults of a burst, one after the other. If `all` is true, every
+    /// fault is undone. Otherwise only the faults that are due to end are undone.
     fn undo_faults(&self, burst: &mut BurstState, all: bool) {
         for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
             if rounds == 0 || all {
@@ -136,7 +134,7 @@ impl Bursts<'_> {
     }
 
     /// Adds a fault from the given [`Family`] (such as message delays or leader changes) to a sequence of related
-    /// faults (a burst). Does nothing if no fault kind of that family is enabled for the run.
+    /// faults. Does nothing if no fault kind of that family is enabled for the run.
     fn fault(
         &self,
         burst: &mut BurstState,
@@ -160,9 +158,9 @@ impl Bursts<'_> {
         burst.last.insert(name, kind);
         let draw = self.draws.about(Purpose::Fault, 1000 + index);
         let about = About { focus: Some(self.focus), victim: Some(self.victim) };
-        let mut drawing = Drawing::new(self.shape, draw, format!("b{index}"), about);
-        drawing.make(kind, budget);
-        let mut planned = std::mem::take(&mut drawing.planned);
+        let mut builder = FaultBuilder::new(self.shape, draw, format!("b{index}"), about);
+        builder.make(kind, budget);
+        let mut planned = std::mem::take(&mut builder.planned);
         // Half of the time, take out the steps that undo this fault and schedule them later. The fault can then overlap
         // with the next faults in the sequence.
         let mut held: BTreeMap<Micros, Vec<Step>> = BTreeMap::new();
@@ -184,7 +182,7 @@ impl Bursts<'_> {
         if family != Family::Change {
             return;
         }
-        burst.epoch += drawing.epochs;
+        burst.epoch += builder.epochs;
         burst.controller_epoch += i32::from(kind == FaultKind::MoveController);
         // Build the conditions that show that this fault has taken effect, such as "a new leader is elected". The next
         // fault or write in the sequence may wait for one of them.
@@ -234,9 +232,9 @@ impl Bursts<'_> {
         Step::Produce(step)
     }
 
-    /// Adds scenario steps to a burst (a sequence of related faults). Their times are measured from the burst's
-    /// [`Anchor`], a fixed time or an event. Returns false if nothing was added: either `steps` is empty, or the steps
-    /// wait for an event and could not start within the run's fault injection period.
+    /// Adds scenario steps to a burst. Their times are measured from the burst's [`Anchor`], a fixed time or an event.
+    /// Returns false if nothing was added: either `steps` is empty, or the steps wait for an event and could not start
+    /// within the run's fault injection period.
     fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
         let anchored = self.anchored(&burst.anchor, burst.offset, steps);
         let any = !anchored.is_empty();
@@ -248,9 +246,8 @@ impl Bursts<'_> {
         &self.shape.partitions[self.focus]
     }
 
-    /// Chooses the time or event at which a burst (a sequence of related faults on one partition) starts. Also returns
-    /// the partition's expected leader epoch at the start of the burst. That epoch assumes that no other fault has
-    /// changed it.
+    /// Chooses the time or event at which a burst starts. Also returns the partition's expected leader epoch at the
+    /// start of the burst. That epoch assumes that no other fault has changed it.
     fn anchor(&self, draw: Draw, number: u32) -> (Anchor, i32) {
         let (partition, replicas) = self.focus();
         let of = Partition(*partition);

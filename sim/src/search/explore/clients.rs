@@ -4,7 +4,7 @@
 //! Not generated: partitioner settings, and clients whose release differs from that of the brokers.
 
 use super::draw::{Draw, Draws, Purpose};
-use super::faults::Drawing;
+use super::faults::FaultBuilder;
 use super::heal::restore_link_speed;
 use super::profile::FaultKind;
 use super::settings::{CONSUMER, Shape, broker, millis, set};
@@ -65,7 +65,7 @@ fn all(shape: &Shape) -> Vec<String> {
     names
 }
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Generates a fault of a client or of its connection to a broker.
     pub(super) fn client_fault(&mut self, kind: FaultKind) {
         let draw = self.draw;
@@ -103,7 +103,7 @@ impl Drawing<'_> {
 }
 
 /// Returns the steps that restart the producers and heal the links between clients and brokers.
-pub fn settle(shape: &Shape) -> Vec<Step> {
+pub fn heal(shape: &Shape) -> Vec<Step> {
     if !shape.has_keys && shape.members.is_empty() && shape.transactional.is_empty() {
         return Vec::new();
     }

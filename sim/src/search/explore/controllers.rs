@@ -7,6 +7,7 @@
 //! majority of the controllers keep their disks. The faults therefore wipe the disks of a minority at most.
 
 use super::draw::{Draw, Draws, Purpose};
+use super::extensions::Draft;
 use super::heal::restore_link_speed;
 use super::profile::{FaultKind, Profile};
 use super::settings::{Shape, broker};
@@ -21,11 +22,11 @@ use std::collections::BTreeSet;
 
 /// The name of the liveness property that is checked at the end of a generated KRaft scenario: a controller is active,
 /// and every broker has read all committed metadata.
-pub const LIVENESS: &str = "metadata-arrives";
+const LIVENESS: &str = "metadata-arrives";
 
 /// Chooses the number of KRaft controllers for a generated scenario (usually three), unless the cluster description
 /// already specifies it.
-pub(super) fn count(draws: &Draws, cluster: &mut Cluster) {
+fn count(draws: &Draws, cluster: &mut Cluster) {
     let draw = draws.about(Purpose::Controllers, 0);
     let count = draw.weighed(0, &[(None, 8), (Some(1), 1), (Some(5), 1)]);
     if let (None, Some(count)) = (&cluster.controllers, count) {
@@ -38,15 +39,10 @@ pub(super) fn names(cluster: &Cluster) -> Vec<String> {
     cluster.controller_names()
 }
 
-/// Generates the controller faults. Returns the fault kinds used and the scheduled steps.
-pub(super) fn faults(
-    draws: &Draws,
-    cluster: &Cluster,
-    shape: &Shape,
-    profile: Profile,
-    moments: &[Micros],
-    window: Micros,
-) -> (BTreeSet<FaultKind>, Vec<Planned>) {
+/// Chooses the number of controllers, and adds their faults to a plan.
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
+    count(draws, &mut plan.cluster);
+    let Draft { profile, ref cluster, ref shape, ref moments, window, .. } = *plan;
     let draw = draws.about(Purpose::Controllers, 1);
     let count = match profile {
         Profile::Quorum => draw.between(0, 2, 7),
@@ -55,7 +51,6 @@ pub(super) fn faults(
     };
     let names = names(cluster);
     let (kinds, mut replaced) = (profile.controller_kinds(), BTreeSet::new());
-    let (mut had, mut planned) = (BTreeSet::new(), Vec::new());
     for number in 0..count as u32 {
         let draw = draws.about(Purpose::ControllerFault, number);
         let kind = draw.weighed(0, &kinds);
@@ -65,11 +60,16 @@ pub(super) fn faults(
         };
         let steps = fault(kind, draw, format!("q{}", number + 1), (&names, shape), &mut replaced);
         if !steps.is_empty() {
-            had.insert(kind);
-            planned.extend(steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
+            plan.kinds.insert(kind);
+            plan.planned.extend(steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
         }
     }
-    (had, planned)
+}
+
+/// Makes the final phase of a plan heal the faults of the controllers, and check that the quorum recovers.
+pub(super) fn add_recovery(_: &Draws, plan: &mut Draft<'_>) {
+    plan.repairs.extend(heal(&plan.cluster, &plan.shape));
+    plan.liveness.push(LIVENESS.to_owned());
 }
 
 /// Generates one fault of the controllers `names`. Returns its steps, each with its delay from the start of the fault.
@@ -273,7 +273,7 @@ impl ControllerFaultBuilder<'_> {
 }
 
 /// Returns the steps that heal all controller faults, so that controllers run and reach each other and all brokers.
-pub(super) fn settle(cluster: &Cluster, shape: &Shape) -> Vec<Step> {
+pub(super) fn heal(cluster: &Cluster, shape: &Shape) -> Vec<Step> {
     let brokers = shape.broker_names().into_iter().map(Role::Node);
     let everybody = Many(brokers.chain([all()]).collect());
     let controllers = Many(vec![all()]);

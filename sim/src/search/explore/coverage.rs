@@ -1,12 +1,11 @@
-//! Coverage of random test runs: what occurred in the runs, and what never did. Four things are counted:
+//! Coverage of trials: what occurred in the runs, and what never did. Four things are counted:
 //!
 //! - protocol events that nodes report (`Note`);
-//! - Kafka behaviours that differ between releases;
+//! - rules;
 //! - kinds of injected faults;
 //! - changes of a partition's leader or ISR state.
 
 use super::profile::FaultKind;
-use super::trial::Question;
 use crate::scenarios::validate::note_names;
 use crate::simulation::World;
 use kafka::ids::BrokerId;
@@ -56,13 +55,13 @@ impl Standing {
 /// A partition state transition: the old state, the new state, and whether the leader changed.
 pub type Move = (Standing, Standing, bool);
 
-/// Counts partition state transitions during one test run.
+/// Counts partition state transitions during one trial.
 #[derive(Clone, Default)]
 pub struct Moves {
     version: u64,
     stands: PartitionMap<(Standing, BrokerId)>,
-    /// How often each change of a partition's leader or ISR state occurred in the test run. An example is the change
-    /// from a full to a shrunk ISR.
+    /// How often each change of a partition's leader or ISR state occurred in the trial. An example is the change from
+    /// a full to a shrunk ISR.
     pub seen: BTreeMap<Move, u64>,
 }
 
@@ -70,7 +69,7 @@ impl Moves {
     /// Counts the changes of partition leaders and ISR states since the previous call. Call this after each simulation
     /// event.
     #[inline]
-    pub fn look(&mut self, world: &World) {
+    pub(crate) fn observe(&mut self, world: &World) {
         let agreed = world.nodes.control_plane();
         let version = agreed.partition_states_version();
         if version != self.version {
@@ -92,23 +91,22 @@ impl Moves {
     }
 }
 
-/// Coverage counts: in how many test runs each kind of reported event, release-dependent behaviour, fault and partition
-/// state transition occurred.
+/// Coverage counts: in how many trials each kind of reported event, rule, fault and partition state transition
+/// occurred.
 #[derive(Clone, Default, Debug)]
-pub struct Coverage {
-    /// For each kind of protocol event that nodes report, the number of test runs in which it occurred.
+pub(crate) struct Coverage {
+    /// For each kind of protocol event that nodes report, the number of trials in which it occurred.
     pub notes: BTreeMap<&'static str, u64>,
-    /// For each Kafka behaviour that differs between releases, the number of test runs in which a node reported that
-    /// behaviour.
+    /// For each rule, the number of trials in which a node reported its decision.
     pub decided: BTreeMap<Decided, u64>,
-    /// For each fault kind, the number of test runs that injected it.
+    /// For each fault kind, the number of trials that injected it.
     pub faults: BTreeMap<FaultKind, u64>,
-    /// For each partition state transition, the number of test runs in which it occurred.
+    /// For each partition state transition, the number of trials in which it occurred.
     pub moves: BTreeMap<Move, u64>,
 }
 
 impl Coverage {
-    /// Returns the coverage of one test run: its reported events, faults and partition state transitions.
+    /// Returns the coverage of one trial: its reported events, faults and partition state transitions.
     pub fn of(world: &World, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Coverage {
         Coverage {
             notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect(),
@@ -118,7 +116,7 @@ impl Coverage {
         }
     }
 
-    /// Adds the coverage counts of other test runs (`other`) to these counts.
+    /// Adds the coverage counts of other trials (`other`) to these counts.
     pub fn add(&mut self, other: &Coverage) {
         fn add<K: Ord + Copy>(to: &mut BTreeMap<K, u64>, from: &BTreeMap<K, u64>) {
             from.iter().for_each(|(key, count)| *to.entry(*key).or_default() += count);
@@ -129,14 +127,14 @@ impl Coverage {
         add(&mut self.moves, &other.moves);
     }
 
-    /// Returns the kinds of protocol events (`Note`) that no node reported in any of the random test runs.
+    /// Returns the kinds of protocol events (`Note`) that no node reported in any of the trials.
     pub fn silent(&self) -> Vec<&'static str> {
         note_names().filter(|name| !self.notes.contains_key(name)).collect()
     }
 
-    /// Returns the fault kinds that were enabled but were not injected in any test run.
-    pub fn spared(&self, question: &Question) -> Vec<&'static str> {
-        let kinds = question.kinds().into_iter().filter(|kind| !self.faults.contains_key(kind));
+    /// Returns the names of the `enabled` kinds of fault that were not injected in any trial.
+    pub fn spared(&self, enabled: &[FaultKind]) -> Vec<&'static str> {
+        let kinds = enabled.iter().copied().filter(|kind| !self.faults.contains_key(kind));
         kinds.map(FaultKind::name).collect()
     }
 }

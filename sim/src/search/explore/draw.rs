@@ -35,7 +35,7 @@ pub enum Purpose {
     Fault = 9,
     /// Random values that choose which brokers are restarted at the end of a run, when the faults are healed.
     Core = 10,
-    /// Random values that choose the partition on which a random test run concentrates its faults.
+    /// Random values that choose the partition on which a trial concentrates its faults.
     Focus = 11,
     /// Random values for the start of a burst of faults.
     Burst = 12,
@@ -63,8 +63,8 @@ pub struct Draws(ChaCha8Rng);
 /// random number streams, so that the two get independent random numbers.
 const DOMAIN: u64 = 0x70 << 56;
 
-/// Each optional feature of a generated scenario, such as a topic deletion, reads from its own numbered stream of
-/// random values. These streams start at this number, above the stream numbers that [`Purpose`] defines.
+/// Each extra (module `extras`) reads from its own numbered stream of random values. These streams start at this
+/// number, above the stream numbers that [`Purpose`] defines.
 const EXTRAS: u16 = 0x1300;
 
 /// Each part of a generated scenario reads from its own numbered stream of random values. The streams for the retention
@@ -90,8 +90,7 @@ impl Draws {
         self.stream(purpose as u16, ordinal)
     }
 
-    /// Returns random values for one optional feature of a generated scenario, such as a topic deletion. `extra`
-    /// identifies the feature. Each `ordinal` gives an independent set of values for that feature.
+    /// Returns random values for the extra with the number `extra`. Each `ordinal` gives an independent set of values.
     pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
         self.stream(EXTRAS + extra, ordinal)
     }

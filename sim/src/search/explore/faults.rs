@@ -12,7 +12,7 @@
 
 use super::budget::Budget;
 use super::draw::{Draw, Draws, Purpose};
-use super::profile::{Family, FaultKind, Profile};
+use super::profile::{Family, FaultKind};
 use super::settings::{Shape, broker};
 use super::workload::Planned;
 use crate::scenarios::condition::{Condition, ControllerIs, LeaderIs, ReplicaIs};
@@ -24,18 +24,12 @@ use crate::scenarios::words::{Jump, Many, Partition, Role, Setting, Span, Table}
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// Chooses the kinds of faults that one random test run may inject. They are a random subset of the kinds in `profile`,
-/// a named set of fault kinds.
-pub fn kinds(draws: &Draws, profile: Profile) -> Vec<(FaultKind, u32)> {
-    kinds_among(draws, &profile.kinds())
-}
-
-/// Chooses the kinds of faults that one test run may inject, as a random subset of `all`. Each kind in `all` has a
-/// weight, which is its relative probability of being chosen.
-pub(super) fn kinds_among(draws: &Draws, all: &[(FaultKind, u32)]) -> Vec<(FaultKind, u32)> {
+/// Chooses the kinds of faults that one trial may inject, as a random subset of `all`. Each kind in `all` has a weight,
+/// which is its relative probability of being chosen.
+pub(crate) fn kinds_among(draws: &Draws, all: &[(FaultKind, u32)]) -> Vec<(FaultKind, u32)> {
     let draw = draws.about(Purpose::Kinds, 0);
-    // Most test runs enable only a few kinds of faults, so that the same combination of faults occurs repeatedly within
-    // one run. Some test runs enable many kinds.
+    // Most trials enable only a few kinds of faults, so that the same combination of faults occurs repeatedly within
+    // one run. Some trials enable many kinds.
     let wanted = draw.weighed(0, &[(2u64, 1), (3, 3), (4, 3), (6, 3), (8, 2)]);
     let mut chosen: Vec<(FaultKind, u32)> = Vec::new();
     for number in 0..wanted {
@@ -81,15 +75,14 @@ const LONG_PATIENCE: Micros = Micros(20_000_000);
 /// The partition and the broker on which a run concentrates its faults.
 #[derive(Copy, Clone, Debug)]
 pub struct About {
-    /// The index of the partition that the faults of a random test run are aimed at. `None` means any partition.
+    /// The index of the partition that the faults of a trial are aimed at. `None` means any partition.
     pub focus: Option<usize>,
-    /// The id of the broker that most faults of a random test run are aimed at. `None` means that no broker is
-    /// preferred.
+    /// The id of the broker that most faults of a trial are aimed at. `None` means that no broker is preferred.
     pub victim: Option<i32>,
 }
 
 /// A builder that generates the scenario steps of one random fault.
-pub struct Drawing<'a> {
+pub(crate) struct FaultBuilder<'a> {
     pub(super) shape: &'a Shape,
     pub(super) draw: Draw,
     /// The name that this fault gives to its `hold`, `delay` or `drop` step, which intercepts network messages. A later
@@ -102,19 +95,19 @@ pub struct Drawing<'a> {
     pub planned: Vec<Planned>,
 }
 
-/// The inputs for generating the individual faults (such as a network partition) of a random test scenario.
-pub struct Faults<'a> {
+/// The inputs for generating the individual faults (such as a network partition) of a plan.
+pub(crate) struct Faults<'a> {
     /// The source of the random values from which the faults are generated.
     pub draws: &'a Draws,
     /// The brokers, partitions and clients of the simulated cluster for which faults are generated.
     pub shape: &'a Shape,
-    /// The kinds of faults that this random test run may inject, each with its relative probability of being chosen.
+    /// The kinds of faults that this trial may inject, each with its relative probability of being chosen.
     pub kinds: &'a [(FaultKind, u32)],
     /// The points in simulated time around which most faults of the generated scenario are scheduled.
     pub moments: &'a [Micros],
-    /// The length of the part of a random test run during which faults are injected.
+    /// The length of the part of a trial during which faults are injected.
     pub window: Micros,
-    /// The partition and the broker on which this random test run concentrates its faults.
+    /// The partition and the broker on which this trial concentrates its faults.
     pub about: About,
 }
 
@@ -122,7 +115,7 @@ impl Faults<'_> {
     /// Generates fault number `ordinal` of a random scenario. Returns the kind of the fault, and the scenario steps
     /// that inject it with their times. There are no steps if the fault would make more machines lose data than
     /// `budget` allows.
-    pub fn draw(&self, ordinal: u32, budget: &mut Budget) -> (FaultKind, Vec<Planned>) {
+    pub fn generate(&self, ordinal: u32, budget: &mut Budget) -> (FaultKind, Vec<Planned>) {
         let draw = self.draws.about(Purpose::Fault, ordinal);
         let kind = draw.weighed(0, self.kinds);
         let at = if draw.up_to(1, 4) > 0 {
@@ -131,16 +124,16 @@ impl Faults<'_> {
         } else {
             Micros(draw.up_to(3, self.window.0 / 1000) * 1000)
         };
-        let mut drawing = Drawing::new(self.shape, draw, format!("h{}", ordinal + 1), self.about);
-        drawing.make(kind, budget);
-        (kind, drawing.planned.into_iter().map(|(after, step)| (at + after, step)).collect())
+        let mut builder = FaultBuilder::new(self.shape, draw, format!("h{}", ordinal + 1), self.about);
+        builder.make(kind, budget);
+        (kind, builder.planned.into_iter().map(|(after, step)| (at + after, step)).collect())
     }
 }
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Creates a builder that collects the scenario steps of one random fault. It starts with no steps.
-    pub fn new(shape: &Shape, draw: Draw, name: String, about: About) -> Drawing<'_> {
-        Drawing { shape, draw, name, about, epochs: 1, planned: Vec::new() }
+    pub fn new(shape: &Shape, draw: Draw, name: String, about: About) -> FaultBuilder<'_> {
+        FaultBuilder { shape, draw, name, about, epochs: 1, planned: Vec::new() }
     }
 
     pub(super) fn now(&mut self, step: Step) {
@@ -178,15 +171,15 @@ impl Drawing<'_> {
         Micros(millis * 1000)
     }
 
-    /// Returns the partition that a fault is injected into, and its replicas. If the test run concentrates its faults
-    /// on one partition, this is that partition. Otherwise it is a random one.
+    /// Returns the partition that a fault is injected into, and its replicas. If the trial concentrates its faults on
+    /// one partition, this is that partition. Otherwise it is a random one.
     fn partition(&self, place: usize) -> &(TopicPartition, Vec<i32>) {
         let last = self.shape.partitions.len() as u64 - 1;
         let any = self.draw.up_to(place, last) as usize;
         &self.shape.partitions[self.about.focus.unwrap_or(any)]
     }
 
-    /// Chooses the broker for a fault from the replicas of a partition. If the test run concentrates its faults on one
+    /// Chooses the broker for a fault from the replicas of a partition. If the trial concentrates its faults on one
     /// broker, that broker is chosen at least half of the time.
     fn broker(&self, place: usize) -> u32 {
         let (_, replicas) = self.partition(place);
@@ -217,7 +210,7 @@ impl Drawing<'_> {
             self.draw.shuffled(place + 2, &all)
         };
         let (mut one, mut other) = (order[0], order[1]);
-        // A test run may concentrate its faults on one broker, the `victim`. That broker must then be at one end of the
+        // A trial may concentrate its faults on one broker, the `victim`. That broker must then be at one end of the
         // network fault.
         if let Some(victim) = self.about.victim.filter(|victim| ![one, other].contains(victim)) {
             *(if self.draw.one_in(23, 2) { &mut one } else { &mut other }) = victim;
@@ -317,7 +310,7 @@ impl Drawing<'_> {
                         self.release(17);
                     } else {
                         let gone = Condition::Not(Box::new(Condition::Alive(node(id))));
-                        let mut back = Drawing::new(self.shape, draw, self.name.clone(), self.about);
+                        let mut back = FaultBuilder::new(self.shape, draw, self.name.clone(), self.about);
                         back.release_once_back(of, id, Micros::ZERO, self.moment(19));
                         let steps = back.planned.into_iter().map(|(_, step)| step).collect();
                         let within = Some(Span(LONG_PATIENCE));
@@ -510,7 +503,7 @@ impl Drawing<'_> {
             FaultKind::SlowDisk => {
                 let at = node(self.broker(4));
                 // Slow the disk down by a factor of at most 50. With a factor of 1,000, a single broker startup would
-                // take longer than the whole test run.
+                // take longer than the whole trial.
                 let factor = draw.of(6, &[3, 10, 50]);
                 self.now(Step::Disk(DiskStep { at: at.clone(), fault: Fault::Slow(factor) }));
                 self.later(self.lasts(7), Step::Disk(DiskStep { at, fault: Fault::Slow(1) }));
@@ -567,6 +560,13 @@ impl Drawing<'_> {
             | FaultKind::LateInQuorum => {
                 unreachable!("controller faults are generated by the `controllers` module")
             }
+            FaultKind::Age
+            | FaultKind::SlowConsumer
+            | FaultKind::MoveReplica
+            | FaultKind::LogDirFails
+            | FaultKind::Quota
+            | FaultKind::ResizePool
+            | FaultKind::LimitConnections => unreachable!("the modules `log` and `load` generate {kind:?}"),
         }
     }
 
@@ -602,7 +602,7 @@ impl Drawing<'_> {
             target[0] = self.draw.of(12, &others);
         }
         if target.len() > 1 && self.draw.one_in(13, 2) {
-            // Remove one replica in this reassignment. Prefer the broker that most faults of the test run are aimed at.
+            // Remove one replica in this reassignment. Prefer the broker that most faults of the trial are aimed at.
             let last = *target.last().expect("the reassignment target has at least two replicas");
             let leaves = self.about.victim.filter(|victim| target.contains(victim)).unwrap_or(last);
             target.retain(|id| *id != leaves);

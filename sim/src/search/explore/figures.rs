@@ -1,5 +1,5 @@
 //! The figures that a search reports beside its summary. A blind search has the worst client figures, each with the
-//! seed of its trial (random test run). A guided search has its progress and its unanalysed failures instead.
+//! seed of its trial. A guided search has its progress and its unanalysed failures instead.
 
 use super::progress::Progress;
 use super::report::{number, trials};

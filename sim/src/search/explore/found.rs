@@ -1,9 +1,8 @@
-//! Writes failing random test runs as scenario files: the steps that were executed, with the failure as the expected
-//! result.
+//! Writes failing trials as scenario files: the steps that were executed, with the failure as the expected result.
 //!
 //! A file is written under a temporary name and then renamed, so it is either complete or absent. An existing file with
 //! different content, whether from another `trial explore` command or from the user, is never overwritten. The
-//! directory is checked for write access before the first test run.
+//! directory is checked for write access before the first trial.
 
 use super::line::Line;
 use super::trial::{Failure, Outcome};
@@ -15,7 +14,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{Error, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The directory to which the scenarios of failing random test runs are written.
+/// The directory to which the scenarios of failing trials are written.
 #[derive(Clone, Debug)]
 pub struct Found {
     directory: PathBuf,
@@ -45,12 +44,12 @@ impl Found {
         probed.map(|()| found).map_err(cannot)
     }
 
-    /// Writes the scenario of a failing random test run to a file. Returns the path of the file.
+    /// Writes the scenario of a failing trial to a file. Returns the path of the file.
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn keep(&self, outcome: &Outcome, failure: &Failure) -> Result<PathBuf, Problem> {
-        self.write(&name(failure), &titled(outcome, failure))
+    pub(crate) fn save_failure(&self, outcome: &Outcome, failure: &Failure) -> Result<PathBuf, Problem> {
+        self.save(&name(failure), &titled(outcome, failure))
     }
 
     /// Writes a scenario as `NAME.json`, or as `NAME-2.json` and so on if that file exists with different content.
@@ -58,7 +57,7 @@ impl Found {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn write(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
+    pub(crate) fn save(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
         let text = write(scenario);
         let mut path = self.directory.join(format!("{name}.json"));
         let mut number = 1;
@@ -144,29 +143,29 @@ pub(crate) fn is_stream(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
-/// Returns the name, without the extension, of the file in which the scenario of a failing test run is saved.
+/// Returns the name, without the extension, of the file in which the scenario of a failing trial is saved.
 pub fn name(failure: &Failure) -> String {
-    let Line { era, seed, .. } = &failure.line;
-    format!("{era}-{}-{seed}", failure.line.any_profile())
+    let Line { era, profile, seed, .. } = &failure.line;
+    format!("{era}-{profile}-{seed}")
 }
 
-/// Returns the `trial replay` command line that reproduces a failing test run. The line ends with `fails=` and the
-/// first violated property. This lets a later version of Trial check whether it still reproduces the failure.
+/// Returns the replay line that reproduces a failing trial. The line ends with `fails=` and the first violated
+/// property. This lets a later version of Trial check whether it still reproduces the failure.
 pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     let fails = outcome.fails_by.first().map(|property| format!(" fails={property}"));
     format!("{}{}", failure.line, fails.unwrap_or_default())
 }
 
-/// Returns a scenario with the steps that a failing random test run executed. The scenario's title and description
-/// (`about`) say how the run was generated and how it fails.
+/// Returns a scenario with the steps that a failing trial executed. The scenario's title and description (`about`) say
+/// how the run was generated and how it fails.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;
     let (violated_properties, kafka_release) = (outcome.fails_by.join(", "), &line.era);
     scenario.title = format!("Found: {violated_properties} in {kafka_release}");
     scenario.about = vec![replay_line(outcome, failure)];
-    // Describe the first violation that makes the test run fail. Skip violations of correctness properties that the
-    // user did not ask to check, even if they happened earlier.
+    // Describe the first violation that makes the trial fail. Skip violations of properties that the user did not ask
+    // to check, even if they happened earlier.
     let mut violations = failure.violations.iter();
     if let Some(first) = violations.find(|violation| outcome.fails_by.contains(&violation.property)) {
         let (time, event_number, violated_property) = (first.at.millis(), first.event.0, &first.property);

@@ -10,7 +10,7 @@
 //! applications would lose records when they are killed.
 
 use super::draw::{Draws, Purpose};
-use super::faults::Drawing;
+use super::faults::FaultBuilder;
 use super::profile::FaultKind;
 use super::settings::{Shape, millis, set};
 use super::workload::produce;
@@ -131,9 +131,13 @@ fn topics(shape: &Shape) -> Many<String> {
     Many(topics)
 }
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Generates a fault of a group member or of the group coordinator.
     pub(super) fn group_fault(&mut self, kind: FaultKind) {
+        // The user's file may declare clients with the names of all generated members, and subscribe none of them.
+        if self.shape.members.is_empty() {
+            return;
+        }
         let draw = self.draw;
         let (name, wants) = draw.of(4, &self.shape.members);
         let (member, by) = (Role::Node(name.clone()), Many(vec![name.clone()]));
@@ -218,7 +222,7 @@ const JOINED: Span = Span(Micros(30_000_000));
 /// Returns the steps that restart or resume all consumer group members, and make them process records quickly again.
 /// The steps then produce one more record to each partition. Without a new record, an application does not retry a
 /// failed commit.
-pub fn settle(shape: &Shape) -> Vec<Step> {
+pub fn heal(shape: &Shape) -> Vec<Step> {
     let mut steps = Vec::new();
     for (name, wants) in &shape.members {
         let (member, by) = (Role::Node(name.clone()), Many(vec![name.clone()]));

@@ -40,7 +40,7 @@ pub(super) fn restore_link_speed(from: Many<Role>, to: Many<Role>) -> Step {
 
 /// Returns the final steps of a generated scenario, which heal the faults in `steps` and wait for the cluster to
 /// recover.
-pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
+pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     let has = |is: fn(&Step) -> bool| any(steps, is);
     let mut last = Vec::new();
     if has(|step| matches!(step, Step::Hold(_) | Step::Delay(_) | Step::Drop(_))) {
@@ -77,9 +77,9 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
         }
         last.extend(wait.map(|micros| Step::RunFor(Span(Micros(micros)))));
     }
-    last.extend(clients::settle(shape));
-    last.extend(groups::settle(shape));
-    last.extend(transactions::settle(shape));
+    last.extend(clients::heal(shape));
+    last.extend(groups::heal(shape));
+    last.extend(transactions::heal(shape));
     last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));
     last
 }
@@ -92,7 +92,7 @@ pub(super) fn any(steps: &[Step], is: fn(&Step) -> bool) -> bool {
 }
 
 /// Returns the brokers to restart at the end of a generated scenario. Normally these are all brokers. If the cluster
-/// has more than two, one random broker is left out in half of the test runs.
+/// has more than two, one random broker is left out in half of the trials.
 fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
     let draw = draws.about(Purpose::Core, 0);
     let gone =

@@ -1,17 +1,15 @@
-//! The replay line, a command line that repeats a random test run:
-//! `trial replay era=2.8.0 profile=elections seed=4711 version=0.1.0 plan=0123456789abcdef`.
+//! The replay line, a command line that repeats a trial: `trial replay era=2.8.0 profile=elections seed=4711
+//! version=0.1.0 plan=0123456789abcdef`.
 //!
 //! One version of Trial generates the same scenario from a seed on every machine. The line includes the version and the
 //! hash of the scenario (`plan=`). If another version generates a different scenario, it refuses to run the line. It
 //! refers the user to the scenario file in `found/`, which can still be replayed.
 
-use super::any_profile::overrides_in;
 use super::base_cluster::{BaseCluster, Own};
-use super::plan::{self, Drawn, Generation};
-use super::profile::{AnyProfile, Profile};
+use super::plan::{self, GeneratedPlan};
+use super::profile::Profile;
 use super::trial::{Question, check_properties};
 use crate::scenarios::eras::{self, Override};
-use crate::scenarios::file::Phases;
 use crate::scenarios::given::Given;
 use crate::scenarios::problem::{Problem, list};
 use crate::scenarios::validate::ValidScenario;
@@ -19,25 +17,17 @@ use kafka::era::Release;
 use std::fmt;
 use std::path::Path;
 
-/// A replay line: the `trial replay` command line with everything that is needed to generate a test run again.
+/// A replay line: the replay line with everything that is needed to generate a trial again.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Line {
+pub(crate) struct Line {
     /// The Kafka release.
     pub era: Release,
-    /// The fault profile, which selects the kinds of fault that the generated scenario may contain.
-    ///
-    /// Some profiles have no variant in the enum [`Profile`], so this field holds the profile that they extend. For
-    /// example, `log` is stored as `everything`. [`Line::any_profile`] returns the actual profile.
     pub profile: Profile,
     /// The seed from which the random scenario is generated.
     pub seed: u64,
-    /// The user's overrides of Kafka behaviours that differ between releases (`rule=NAME=VALUE`).
-    ///
-    /// The list also holds the name of the fault profile, if the enum [`Profile`] lacks that profile. That entry
-    /// overrides nothing. See [`Question::rules`].
+    /// The rules that the user has overridden (`rule=NAME=VALUE`).
     pub rules: Vec<Override>,
-    /// The correctness properties (such as `acked-durable`) whose violation fails the test run. Empty means all of
-    /// them.
+    /// The properties (such as `acked-durable`) whose violation fails the trial. Empty means all of them.
     pub properties: Vec<String>,
     /// The scenario file that supplies the cluster, if any.
     pub cluster: Option<String>,
@@ -54,20 +44,11 @@ pub struct Line {
 const KEYS: [&str; 10] =
     ["era", "profile", "seed", "rule", "property", "cluster", "set", "version", "plan", "fails"];
 
-impl Line {
-    /// Returns the fault profile from which the scenario is generated. Unlike the field `profile`, the result can also
-    /// be the profile `log`.
-    pub fn any_profile(&self) -> AnyProfile {
-        AnyProfile::stored_in(self.profile, &self.rules)
-    }
-}
-
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Line { era, profile: _, seed, rules, properties, cluster, set, version, plan } = self;
-        let profile = self.any_profile();
+        let Line { era, profile, seed, rules, properties, cluster, set, version, plan } = self;
         write!(f, "trial replay era={era} profile={profile} seed={seed}")?;
-        for (rule, value) in overrides_in(rules) {
+        for (rule, value) in rules {
             write!(f, " rule={rule}={value}")?;
         }
         for property in properties {
@@ -78,14 +59,14 @@ impl fmt::Display for Line {
     }
 }
 
-/// Formats the `cluster=` and `set=` arguments of a `trial replay` command line, each preceded by a space.
+/// Formats the `cluster=` and `set=` arguments of a replay line, each preceded by a space.
 pub(super) fn given(cluster: Option<&str>, set: &[Given]) -> String {
     let cluster = cluster.map(|file| format!(" cluster={}", escape_word(file)));
     let set = set.iter().map(|(name, value)| format!(" set={name}={}", escape_word(value)));
     cluster.into_iter().chain(set).collect()
 }
 
-/// Escapes spaces and `%`, so that the text is a single argument in a `trial replay` command line.
+/// Escapes spaces and `%`, so that the text is a single argument in a replay line.
 fn escape_word(text: &str) -> String {
     text.replace('%', "%25").replace(' ', "%20")
 }
@@ -94,18 +75,16 @@ fn unescape_word(word: &str) -> String {
     word.replace("%20", " ").replace("%25", "%")
 }
 
-/// The parsed `KEY=VALUE` arguments of a `trial replay` command line. The version and the scenario hash are optional.
+/// The parsed `KEY=VALUE` arguments of a replay line. The version and the scenario hash are optional.
 #[derive(Clone, Debug)]
-pub struct Asked {
-    /// The options of `trial explore` with which the test run was generated, such as the Kafka release and the fault
-    /// profile.
+pub(crate) struct Asked {
+    /// The options of `trial explore` with which the trial was generated, such as the Kafka release and the profile.
     pub question: Question,
     /// The seed from which the random scenario is generated.
     pub seed: u64,
     /// The version of Trial that generated the scenario.
     pub version: Option<String>,
-    /// The scenario hash (`plan=`), if the `trial replay` command line has one. The regenerated scenario must have this
-    /// hash.
+    /// The scenario hash (`plan=`), if the replay line has one. The regenerated scenario must have this hash.
     pub plan: Option<u64>,
 }
 
@@ -150,7 +129,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
         };
         let is_twice = match key {
             "era" => era.replace(eras::read(value)?).is_some(),
-            "profile" => profile.replace(AnyProfile::read(value)?).is_some(),
+            "profile" => profile.replace(Profile::read(value)?).is_some(),
             "seed" => seed.replace(read_seed(value)?).is_some(),
             "version" => version.replace(value.to_owned()).is_some(),
             "plan" => plan.replace(read_hash(value)?).is_some(),
@@ -191,51 +170,39 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     eras::override_rules(&mut era, &rules).map_err(|(_, problem)| problem)?;
     check_properties(&properties)?;
     let profile = profile.ok_or_else(|| missing("profile"))?;
-    let cluster = cluster.map(|file| Own::read_for(&file, &era, profile)).transpose()?;
-    let (profile, rules) = profile.store_with(&rules);
-    let question =
-        Question { era, rules, profile, properties, ground: BaseCluster::default(), phases: Phases::Drawn };
+    let cluster = cluster.map(|file| Own::read(&file, &era, profile)).transpose()?;
+    let question = Question { rules, properties, ..Question::new(era, profile) };
     let question = question.on(BaseCluster { cluster, set })?;
     Ok(Asked { question, seed: seed.ok_or_else(|| missing("seed"))?, version, plan })
 }
 
 impl Asked {
-    /// Returns the `trial explore` options that generated the run of this `trial replay` command line.
-    ///
-    /// Older versions of Trial started periodic timers at fixed times instead of random times. The line does not say
-    /// which kind its run used. Fixed times are selected if they reproduce the scenario hash in the line's `plan=`
-    /// argument.
-    pub fn question_of_its_time(&self) -> Question {
-        Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
+    /// Returns the parameters that generate the line's plan. A line does not say whether it comes from the bug
+    /// catalogue, so the catalogue's parameters are returned if they give the hash in `plan=`.
+    pub fn matching_question(&self) -> Question {
+        let gives_hash = |question: &Question| {
+            self.plan
+                .is_some_and(|wanted| plan::hash(&plan::generate(question, self.seed).0.scenario) == wanted)
+        };
+        Some(self.question.clone().simplified()).filter(gives_hash).unwrap_or_else(|| self.question.clone())
     }
 
-    /// Generates the scenario that a `trial replay` command line describes, ready to run.
-    ///
-    /// The command line may come from an older version of Trial. If it has a scenario hash (`plan=`), each version of
-    /// the scenario generator is tried until one reproduces that hash. If there is no hash or no match, the newest
-    /// version is used.
-    pub fn plan_of_its_time(&self) -> (Drawn, ValidScenario) {
-        let named = self.plan.and_then(|wanted| {
-            let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
-            let mut plans = Generation::ALL.into_iter().flat_map(phases).map(|(generation, phases)| {
-                Question { phases, ..self.question.clone() }.plan_as(generation, self.seed)
-            });
-            plans.find(|(drawn, _)| plan::hash(&drawn.scenario) == wanted)
-        });
-        named.unwrap_or_else(|| self.question.plan(self.seed))
+    /// Generates and validates the line's plan. [`Asked::check_plan`] tells whether it has the hash in `plan=`.
+    pub fn generate(&self) -> (GeneratedPlan, ValidScenario) {
+        self.matching_question().plan(self.seed)
     }
 
     /// Checks that the hash of the generated scenario matches the `plan=` hash in the `trial replay` line.
     ///
     /// # Errors
     /// If the hashes differ.
-    pub fn check_plan(&self, drawn: u64) -> Result<(), Problem> {
+    pub fn check_plan(&self, generated: u64) -> Result<(), Problem> {
         match self.plan {
-            Some(wanted) if wanted != drawn => {
+            Some(wanted) if wanted != generated => {
                 let own = env!("CARGO_PKG_VERSION");
                 let problem = Problem::new(format!(
                     "the generated scenario does not match: the `trial replay` line has hash \
-                         {wanted:016x}, but seed {seed} generates a scenario with hash {drawn:016x}",
+                         {wanted:016x}, but seed {seed} generates a scenario with hash {generated:016x}",
                     seed = self.seed
                 ));
                 Err(match &self.version {
@@ -253,24 +220,10 @@ impl Asked {
     }
 }
 
-/// Returns the correctness property that the original test run violated, as given by the `fails=` argument of a `trial
-/// replay` command line.
+/// Returns the property that the original trial violated, as given by the `fails=` argument of a replay line.
 pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
     let words = words.iter().flat_map(|word| word.split_whitespace());
     words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))
-}
-
-/// Parses the name of a fault profile that the enum [`Profile`] lists. Use [`AnyProfile::read`] to accept other
-/// profiles too, such as `log`.
-///
-/// # Errors
-/// If [`Profile`] has no profile with this name.
-pub fn read_profile(text: &str) -> Result<Profile, Problem> {
-    match AnyProfile::read(text)? {
-        AnyProfile::Basic(profile) => Ok(profile),
-        name => Err(Problem::new(format!("`read_profile` does not support the fault profile `{name}`"))
-            .help("use `AnyProfile::read`")),
-    }
 }
 
 /// Parses a seed.
@@ -328,13 +281,25 @@ mod tests {
             rules: question.rules,
             properties: question.properties,
             cluster: None,
-            set: question.ground.set,
+            set: question.base.set,
             version: version.unwrap(),
             plan: plan.unwrap(),
         };
         assert_eq!(again, line);
         let copied = read(&[format!("{line}  # acked-durable: KIP-101 (truncation)")]).unwrap();
         assert_eq!(copied.seed, seed);
+    }
+
+    #[test]
+    fn a_line_of_a_search_or_of_the_catalogue_generates_its_plan() {
+        let question = Question::read("2.8", &[], "everything", &[]).unwrap();
+        for question in [question.clone(), question.simplified()] {
+            for seed in 1..=16 {
+                let (generated, _) = question.plan(seed);
+                let asked = read(&[question.line(seed, &generated).to_string()]).unwrap();
+                assert_eq!(asked.generate().0.scenario, generated.scenario, "{seed}");
+            }
+        }
     }
 
     #[test]

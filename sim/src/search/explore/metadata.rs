@@ -3,13 +3,14 @@
 //! The snapshot settings use their own random values, so the rest of a generated scenario does not depend on them.
 
 use super::draw::{Draws, Purpose};
+use super::extensions::Draft;
 use super::settings::set;
-use crate::scenarios::cluster::Cluster;
 
 /// Configures frequent KRaft metadata snapshots in one generated scenario out of three. A snapshot is then taken after
 /// every 1 to 10 KB of metadata records, whereas the default is once an hour. Some of these scenarios also delete the
 /// older log early.
-pub(super) fn snapshots(draws: &Draws, cluster: &mut Cluster) {
+pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
+    let cluster = &mut plan.cluster;
     let draw = draws.about(Purpose::Metadata, 0);
     if !draw.one_in(0, 3) {
         return;

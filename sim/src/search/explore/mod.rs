@@ -1,20 +1,19 @@
 //! Random testing (`trial explore`): generates clusters, settings, workloads and faults, and checks each run. A failure
-//! is reported as a `trial replay` command line and a scenario file.
+//! is reported as a replay line and a scenario file.
 //!
-//! A generated scenario ([`plan`]) has the same form as a hand-written one. Its cluster and settings are generated, or
-//! given by the user ([`base_cluster`]). It has a [`workload`], individual [`faults`], [`bursts`] of related faults, and a
-//! final phase that heals the faults ([`heal`]). The fault [`profile`] selects the kinds of fault, [`budget`] limits
-//! how many machines may lose data, and [`draw`] supplies all random numbers.
+//! A generated scenario is called a [`plan`], and has the same form as a hand-written one. Its cluster and settings are
+//! generated, or given by the user ([`base_cluster`]). It has a [`workload`], individual [`faults`], [`bursts`] of
+//! related faults, optional [`extensions`], and a final phase that heals the faults ([`heal`]). The [`profile`] selects
+//! the kinds of fault, [`budget`] limits how many machines may lose data, and [`draw`] supplies all random numbers.
 //!
 //! [`trial`] runs one generated scenario. [`search`] summarizes many runs, which may be split across processes
 //! ([`parts`]), and [`coverage`] counts what occurred in them. For a failing run, [`mod@line`] provides the command
 //! line that repeats it, and [`found`] writes its executed steps to a scenario file.
 //!
-//! The module `guided` searches with feedback instead of drawing every scenario anew.
+//! The module `guided` searches with feedback instead of generating every scenario anew.
 //!
 //! Other modules minimize a failing scenario and explain its failure. They need only the scenario file.
 
-mod any_profile;
 pub mod base_cluster;
 pub mod budget;
 pub mod bursts;
@@ -22,6 +21,7 @@ mod clients;
 mod controllers;
 pub mod coverage;
 pub mod draw;
+mod extensions;
 mod extras;
 pub mod faults;
 pub(crate) mod figures;

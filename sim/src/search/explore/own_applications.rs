@@ -15,40 +15,16 @@ use crate::scenarios::words::{Role, Span};
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// The key in `cluster.eras` of an [`Own`] under which the applications are stored as JSON. The released struct cannot
-/// gain a field, and no node has this name.
-const STORED: &str = "\0applications";
 /// How long the applications run before the first fault.
 const WARM_UP: Micros = Micros(5_000_000);
 /// The first ordinal of the random values for the faults of `transform` instances.
 const FIRST_DRAW: u32 = 1_000;
 
-impl Own {
-    pub(super) fn store(&mut self, applications: &OwnApplications) {
-        if !applications.steps.is_empty() || !applications.left_out.is_empty() {
-            let json = serde_json::to_string(applications).expect("scenarios serialize to JSON");
-            self.cluster.eras.0.push((STORED.to_owned(), json));
-        }
-    }
-
-    /// Returns the applications of the user's file, if it has application steps.
-    pub(super) fn applications(&self) -> Option<OwnApplications> {
-        serde_json::from_str(self.cluster.eras.get(STORED)?).ok()
-    }
-
-    /// Returns the user's cluster without the stored applications.
-    pub(super) fn plain_cluster(&self) -> crate::scenarios::cluster::Cluster {
-        let mut cluster = self.cluster.clone();
-        cluster.eras.0.retain(|(name, _)| name != STORED);
-        cluster
-    }
-}
-
 impl BaseCluster {
     /// Returns the applications of the user's file, and the base cluster that has all their clients and topics.
     pub(super) fn with_applications(&self) -> Option<(BaseCluster, OwnApplications)> {
         let own = self.cluster.as_ref()?;
-        let applications = own.applications().filter(|applications| !applications.steps.is_empty())?;
+        let applications = own.applications.clone().filter(|applications| !applications.steps.is_empty())?;
         let mut cluster = applications.cluster.clone();
         for (name, spec) in &mut cluster.topics.0 {
             *spec = own.cluster.topics.get(name).unwrap_or(spec).clone();
@@ -59,7 +35,7 @@ impl BaseCluster {
                 (1..).map(|it| format!("producer-{it}")).find(|name| cluster.clients.get(name).is_none())?;
             cluster.clients.0.push((name, ClientSpec::default()));
         }
-        let own = Own { file: own.file.clone(), cluster };
+        let own = Own { file: own.file.clone(), cluster, applications: None };
         Some((BaseCluster { cluster: Some(own), set: self.set.clone() }, applications))
     }
 }
@@ -67,9 +43,9 @@ impl BaseCluster {
 /// Makes generated steps leave the producers of a `transform` alone, and apply the faults of groups to the consumers
 /// that subscribe in a step.
 pub(super) fn adapt_shape(own: &OwnApplications, shape: &mut Shape) {
-    let is_free = |name: &String| own.transform_instances().all(|(_, producer)| producer != name);
-    shape.producers.retain(|(name, _)| is_free(name));
-    shape.transactional.retain(is_free);
+    let is_outside = |name: &String| own.transform_instances().all(|(_, producer)| producer != name);
+    shape.producers.retain(|(name, _)| is_outside(name));
+    shape.transactional.retain(is_outside);
     shape.members.retain(|(name, _)| own.transform_instances().all(|(consumer, _)| consumer != name));
     for step in &own.steps {
         let Step::Subscribe(subscribe) = step else { continue };

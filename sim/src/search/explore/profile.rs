@@ -1,42 +1,41 @@
-//! Fault profiles. A profile lists the fault kinds that a randomly generated test run may contain, and the weight with
-//! which each is chosen. There are few profiles, and none is tuned to find one particular bug.
+//! Profiles and kinds of fault. A profile lists the kinds that a trial may contain, and the weight with which each is
+//! chosen. There are few profiles, and none is tuned to find one particular bug.
 
-pub use super::any_profile::AnyProfile;
-
-use crate::scenarios::problem::Problem;
+use crate::scenarios::problem::{Problem, list, near};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use std::fmt;
 
-/// A fault profile: the kinds of fault that random test runs inject in order to test one area of Kafka. This enum omits
-/// the profiles `log` and `load`; [`AnyProfile`] includes them.
+/// The kinds of fault and the workload with which trials test one area of Kafka.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
-pub enum Profile {
-    /// A fault profile that causes leader and controller elections. Broker sessions expire, processes are killed or
-    /// paused, and controller requests and fetches are delayed.
+pub(crate) enum Profile {
+    /// Leader and controller elections. Broker sessions expire, processes are killed or paused, and controller requests
+    /// and fetches are delayed.
     Elections,
-    /// A fault profile in which machines lose power and disks fail.
+    /// Machines lose power and disks fail.
     Durability,
-    /// A fault profile in which network links are slowed down, delay messages, or are partitioned in one or both
-    /// directions.
+    /// Network links are slowed down, delay messages, or are partitioned in one or both directions.
     Network,
-    /// A fault profile that combines the faults of the profiles `elections`, `durability` and `network`.
+    /// The faults of the profiles `elections`, `durability` and `network`.
     #[default]
     Everything,
-    /// A fault profile for consumer groups. Members join, leave and process records slowly, and the group coordinator
-    /// moves.
+    /// Members of a consumer group join, leave and process records slowly, and the group coordinator moves.
     Groups,
-    /// A fault profile that varies the producers' settings, and injects faults into clients and their connections.
+    /// Producers have varied settings, and clients and their connections fail.
     Clients,
     /// Faults of the KRaft controller quorum. Needs Kafka 3.3 or later.
     Quorum,
-    /// A fault profile that tests transactional producers and `read_committed` consumers. Needs Kafka 0.11 or later.
+    /// Transactional producers and `read_committed` consumers. Needs Kafka 0.11 or later.
     Transactions,
+    /// Topics have compaction and short retention, while followers are unavailable and brokers crash.
+    Log,
+    /// Brokers have slow hardware and few threads, and are sometimes overloaded during faults.
+    Load,
 }
 
 /// A kind of fault or operator action.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum FaultKind {
+pub(crate) enum FaultKind {
     /// A broker is killed, and restarted after a while.
     Kill,
     /// A broker process is paused for a while.
@@ -129,6 +128,20 @@ pub enum FaultKind {
     LateToController,
     /// Messages between KRaft controllers are held back.
     LateInQuorum,
+    /// All wall clocks jump forwards, so that records become older.
+    Age,
+    /// A consumer falls behind, so that records may be deleted before it reads them.
+    SlowConsumer,
+    /// A replica is moved to another log directory of its broker.
+    MoveReplica,
+    /// One of a broker's log directories fails or becomes full.
+    LogDirFails,
+    /// A client quota is set.
+    Quota,
+    /// A broker's thread pool is halved or doubled.
+    ResizePool,
+    /// A connection limit of all brokers is lowered for a while.
+    LimitConnections,
 }
 
 /// A group of fault kinds with a similar effect, such as delaying messages. Generated scenarios combine faults of
@@ -145,68 +158,80 @@ pub enum Family {
     Other,
 }
 
-/// A fault kind, its name, and its weight in each fault profile. The higher the weight, the more often the profile
-/// injects the fault. The order of the weights is: `elections`, `durability`, `network`, `everything`, `groups`,
-/// `clients`, `quorum`, `transactions`.
-type Row = (FaultKind, &'static str, [u32; 8]);
+/// A fault kind, its name, and its weight in each profile. The higher the weight, the more often the profile injects
+/// the fault. The order of the weights is: `elections`, `durability`, `network`, `everything`, `groups`, `clients`,
+/// `quorum`, `transactions`, `log`, `load`.
+type Row = (FaultKind, &'static str, [u32; Profile::ALL.len()]);
 
 const TABLE: &[Row] = &[
-    (FaultKind::Kill, "kill", [6, 4, 2, 4, 2, 5, 4, 4]),
-    (FaultKind::Pause, "pause", [6, 1, 1, 4, 2, 4, 3, 4]),
-    (FaultKind::Shutdown, "shutdown", [4, 2, 0, 3, 2, 2, 4, 3]),
-    (FaultKind::ExpireSession, "expire-session", [8, 1, 1, 5, 2, 3, 4, 4]),
-    (FaultKind::MoveController, "move-controller", [4, 0, 1, 2, 0, 0, 0, 0]),
-    (FaultKind::ElectPreferred, "elect-preferred", [9, 1, 1, 5, 2, 5, 4, 6]),
-    (FaultKind::Reassign, "reassign", [4, 1, 0, 2, 0, 0, 3, 2]),
-    (FaultKind::HoldControl, "hold-control", [5, 0, 2, 3, 0, 0, 0, 0]),
-    (FaultKind::HoldFetch, "hold-fetch", [12, 4, 4, 7, 0, 3, 4, 2]),
-    (FaultKind::HoldEpochs, "hold-epochs", [4, 0, 1, 2, 0, 0, 0, 0]),
-    (FaultKind::HoldIsr, "hold-isr", [3, 0, 1, 2, 0, 0, 3, 0]),
-    (FaultKind::Delay, "delay", [3, 0, 5, 3, 2, 5, 2, 2]),
-    (FaultKind::Drop, "drop", [0, 0, 2, 1, 0, 6, 0, 0]),
-    (FaultKind::Cut, "cut", [2, 0, 6, 2, 1, 2, 2, 1]),
-    (FaultKind::CutOneWay, "cut-one-way", [0, 0, 5, 2, 0, 1, 1, 0]),
-    (FaultKind::CutFromZooKeeper, "cut-from-zookeeper", [3, 0, 4, 2, 0, 0, 5, 0]),
-    (FaultKind::SlowLink, "slow-link", [2, 1, 5, 2, 2, 2, 1, 2]),
-    (FaultKind::Reset, "reset", [1, 0, 4, 2, 3, 2, 1, 2]),
-    (FaultKind::SlowCpu, "slow-cpu", [1, 0, 1, 1, 1, 1, 1, 1]),
-    (FaultKind::PowerOff, "power-off", [0, 10, 0, 4, 0, 0, 3, 0]),
-    (FaultKind::SlowDisk, "slow-disk", [0, 2, 0, 1, 0, 0, 0, 0]),
-    (FaultKind::DiskFails, "disk-fails", [0, 2, 0, 1, 0, 0, 0, 0]),
-    (FaultKind::WrittenBack, "written-back", [0, 3, 0, 1, 0, 0, 0, 0]),
-    (FaultKind::StepClock, "step-clock", [0, 1, 0, 1, 0, 0, 0, 0]),
-    (FaultKind::SetTopic, "set-topic", [1, 1, 0, 1, 0, 1, 1, 0]),
-    (FaultKind::DeleteRecords, "delete-records", [2, 2, 0, 2, 0, 7, 0, 1]),
-    (FaultKind::MemberDies, "member-dies", [0, 0, 0, 0, 6, 0, 0, 0]),
-    (FaultKind::MemberIsBusy, "member-is-busy", [0, 0, 0, 0, 6, 0, 0, 0]),
-    (FaultKind::MemberStopsPolling, "member-stops-polling", [0, 0, 0, 0, 5, 0, 0, 0]),
-    (FaultKind::MemberLeaves, "member-leaves", [0, 0, 0, 0, 5, 0, 0, 0]),
-    (FaultKind::CoordinatorGoes, "coordinator-goes", [0, 0, 0, 0, 6, 0, 0, 0]),
-    (FaultKind::ProducerDies, "producer-dies", [0, 0, 0, 0, 0, 3, 0, 4]),
-    (FaultKind::ClientLinkFails, "client-link-fails", [0, 0, 0, 0, 4, 8, 0, 5]),
-    (FaultKind::TransactionCoordinatorGoes, "transaction-coordinator-goes", [0, 0, 0, 0, 0, 0, 0, 8]),
-    (FaultKind::LateInTransaction, "late-in-transaction", [0, 0, 0, 0, 0, 0, 0, 14]),
-    (FaultKind::ProducerStandsStill, "producer-stands-still", [0, 0, 0, 0, 0, 0, 0, 4]),
+    (FaultKind::Kill, "kill", [6, 4, 2, 4, 2, 5, 4, 4, 10, 6]),
+    (FaultKind::Pause, "pause", [6, 1, 1, 4, 2, 4, 3, 4, 7, 4]),
+    (FaultKind::Shutdown, "shutdown", [4, 2, 0, 3, 2, 2, 4, 3, 6, 6]),
+    (FaultKind::ExpireSession, "expire-session", [8, 1, 1, 5, 2, 3, 4, 4, 9, 2]),
+    (FaultKind::MoveController, "move-controller", [4, 0, 1, 2, 0, 0, 0, 0, 4, 1]),
+    (FaultKind::ElectPreferred, "elect-preferred", [9, 1, 1, 5, 2, 5, 4, 6, 10, 4]),
+    (FaultKind::Reassign, "reassign", [4, 1, 0, 2, 0, 0, 3, 2, 5, 2]),
+    (FaultKind::HoldControl, "hold-control", [5, 0, 2, 3, 0, 0, 0, 0, 5, 0]),
+    (FaultKind::HoldFetch, "hold-fetch", [12, 4, 4, 7, 0, 3, 4, 2, 16, 0]),
+    (FaultKind::HoldEpochs, "hold-epochs", [4, 0, 1, 2, 0, 0, 0, 0, 4, 0]),
+    (FaultKind::HoldIsr, "hold-isr", [3, 0, 1, 2, 0, 0, 3, 0, 3, 0]),
+    (FaultKind::Delay, "delay", [3, 0, 5, 3, 2, 5, 2, 2, 3, 0]),
+    (FaultKind::Drop, "drop", [0, 0, 2, 1, 0, 6, 0, 0, 0, 0]),
+    (FaultKind::Cut, "cut", [2, 0, 6, 2, 1, 2, 2, 1, 2, 4]),
+    (FaultKind::CutOneWay, "cut-one-way", [0, 0, 5, 2, 0, 1, 1, 0, 0, 2]),
+    (FaultKind::CutFromZooKeeper, "cut-from-zookeeper", [3, 0, 4, 2, 0, 0, 5, 0, 3, 0]),
+    (FaultKind::SlowLink, "slow-link", [2, 1, 5, 2, 2, 2, 1, 2, 3, 1]),
+    (FaultKind::Reset, "reset", [1, 0, 4, 2, 3, 2, 1, 2, 1, 2]),
+    (FaultKind::SlowCpu, "slow-cpu", [1, 0, 1, 1, 1, 1, 1, 1, 1, 1]),
+    (FaultKind::PowerOff, "power-off", [0, 10, 0, 4, 0, 0, 3, 0, 10, 5]),
+    (FaultKind::SlowDisk, "slow-disk", [0, 2, 0, 1, 0, 0, 0, 0, 2, 1]),
+    (FaultKind::DiskFails, "disk-fails", [0, 2, 0, 1, 0, 0, 0, 0, 2, 0]),
+    (FaultKind::WrittenBack, "written-back", [0, 3, 0, 1, 0, 0, 0, 0, 3, 0]),
+    (FaultKind::StepClock, "step-clock", [0, 1, 0, 1, 0, 0, 0, 0, 1, 0]),
+    (FaultKind::SetTopic, "set-topic", [1, 1, 0, 1, 0, 1, 1, 0, 2, 0]),
+    (FaultKind::DeleteRecords, "delete-records", [2, 2, 0, 2, 0, 7, 0, 1, 4, 0]),
+    (FaultKind::MemberDies, "member-dies", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberIsBusy, "member-is-busy", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberStopsPolling, "member-stops-polling", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberLeaves, "member-leaves", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0]),
+    (FaultKind::CoordinatorGoes, "coordinator-goes", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
+    (FaultKind::ProducerDies, "producer-dies", [0, 0, 0, 0, 0, 3, 0, 4, 0, 0]),
+    (FaultKind::ClientLinkFails, "client-link-fails", [0, 0, 0, 0, 4, 8, 0, 5, 0, 0]),
+    (FaultKind::TransactionCoordinatorGoes, "transaction-coordinator-goes", [0, 0, 0, 0, 0, 0, 0, 8, 0, 0]),
+    (FaultKind::LateInTransaction, "late-in-transaction", [0, 0, 0, 0, 0, 0, 0, 14, 0, 0]),
+    (FaultKind::ProducerStandsStill, "producer-stands-still", [0, 0, 0, 0, 0, 0, 0, 4, 0, 0]),
 ];
 
-/// The kinds of KRaft controller fault, with how often each fault profile chooses them (relative weights). These faults
-/// are generated separately from the other faults.
+/// The kinds of KRaft controller fault, with how often each profile chooses them (relative weights). These faults are
+/// generated separately from the other faults.
 const OF_CONTROLLERS: &[Row] = &[
-    (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2]),
-    (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2]),
-    (FaultKind::ControllerIsCutOff, "controller-is-cut-off", [3, 0, 6, 4, 1, 1, 6, 1]),
-    (FaultKind::ControllerIsSlow, "controller-is-slow", [1, 1, 4, 2, 0, 0, 3, 0]),
-    (FaultKind::ControllerClock, "controller-clock", [0, 0, 0, 1, 0, 0, 1, 0]),
-    (FaultKind::ControllerLosesPower, "controller-loses-power", [0, 6, 0, 2, 0, 0, 4, 0]),
-    (FaultKind::ControllerLosesDisk, "controller-loses-disk", [0, 2, 0, 1, 0, 0, 2, 0]),
-    (FaultKind::QuorumIsLost, "quorum-is-lost", [1, 1, 1, 2, 1, 1, 4, 1]),
-    (FaultKind::LateToController, "late-to-controller", [4, 0, 3, 3, 0, 0, 5, 0]),
-    (FaultKind::LateInQuorum, "late-in-quorum", [2, 0, 2, 2, 0, 0, 4, 0]),
+    (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2, 4, 4]),
+    (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2, 3, 3]),
+    (FaultKind::ControllerIsCutOff, "controller-is-cut-off", [3, 0, 6, 4, 1, 1, 6, 1, 4, 4]),
+    (FaultKind::ControllerIsSlow, "controller-is-slow", [1, 1, 4, 2, 0, 0, 3, 0, 2, 2]),
+    (FaultKind::ControllerClock, "controller-clock", [0, 0, 0, 1, 0, 0, 1, 0, 1, 1]),
+    (FaultKind::ControllerLosesPower, "controller-loses-power", [0, 6, 0, 2, 0, 0, 4, 0, 2, 2]),
+    (FaultKind::ControllerLosesDisk, "controller-loses-disk", [0, 2, 0, 1, 0, 0, 2, 0, 1, 1]),
+    (FaultKind::QuorumIsLost, "quorum-is-lost", [1, 1, 1, 2, 1, 1, 4, 1, 2, 2]),
+    (FaultKind::LateToController, "late-to-controller", [4, 0, 3, 3, 0, 0, 5, 0, 3, 3]),
+    (FaultKind::LateInQuorum, "late-in-quorum", [2, 0, 2, 2, 0, 0, 4, 0, 2, 2]),
+];
+
+/// The kinds of fault that only one profile has, each with its name and that profile. The profile's module chooses
+/// among them.
+const OF_ONE_PROFILE: &[(FaultKind, &str, Profile)] = &[
+    (FaultKind::Age, "age", Profile::Log),
+    (FaultKind::SlowConsumer, "slow-consumer", Profile::Log),
+    (FaultKind::MoveReplica, "move-replica", Profile::Log),
+    (FaultKind::LogDirFails, "log-dir-fails", Profile::Log),
+    (FaultKind::Quota, "quota", Profile::Load),
+    (FaultKind::ResizePool, "resize-pool", Profile::Load),
+    (FaultKind::LimitConnections, "limit-connections", Profile::Load),
 ];
 
 impl Profile {
-    /// All fault profiles except `log` and `load`. [`AnyProfile::all`] includes those too.
-    pub const ALL: [Profile; 8] = [
+    /// All profiles.
+    pub const ALL: [Profile; 10] = [
         Profile::Elections,
         Profile::Durability,
         Profile::Network,
@@ -215,6 +240,8 @@ impl Profile {
         Profile::Clients,
         Profile::Quorum,
         Profile::Transactions,
+        Profile::Log,
+        Profile::Load,
     ];
 
     /// The name of the profile on the command line.
@@ -228,6 +255,8 @@ impl Profile {
             Profile::Clients => "clients",
             Profile::Quorum => "quorum",
             Profile::Transactions => "transactions",
+            Profile::Log => "log",
+            Profile::Load => "load",
         }
     }
 
@@ -246,18 +275,59 @@ impl Profile {
             Profile::Transactions => {
                 "producers commit and abort transactions and fence each other; coordinators change"
             }
+            Profile::Log => {
+                "records expire or are compacted; replicas have long outages, brokers crash during compaction"
+            }
+            Profile::Load => {
+                "small machines are overloaded; quotas and throttles apply; brokers crash or are cut off"
+            }
         }
     }
 
-    /// Returns the fault profile with this name.
-    pub fn parse(name: &str) -> Option<Profile> {
-        Profile::ALL.into_iter().find(|profile| profile.name() == name)
+    /// Returns the profile with this name.
+    ///
+    /// # Errors
+    /// If there is no such profile.
+    pub fn read(text: &str) -> Result<Profile, Problem> {
+        Profile::ALL.into_iter().find(|profile| profile.name() == text).ok_or_else(|| {
+            let names = Profile::ALL.map(Profile::name);
+            let problem = Problem::new(format!("there is no profile `{text}`"));
+            let problem = match near(text, names) {
+                Some(near) => problem.help(format!("did you mean `{near}`?")),
+                None => problem,
+            };
+            problem.help(format!("expected one of {}", list(&names)))
+        })
+    }
+
+    /// Returns whether the profile depends on the settings and the traffic that its plans generate. Its faults alone
+    /// then do not test its area of Kafka.
+    pub fn needs_own_workload(self) -> bool {
+        matches!(self, Profile::Log | Profile::Load)
     }
 
     /// Returns the fault kinds of this profile, with their weights.
     pub fn kinds(self) -> Vec<(FaultKind, u32)> {
         let weight = |(.., weights): &Row| weights[self as usize];
         TABLE.iter().filter(|row| weight(row) > 0).map(|row| (row.0, weight(row))).collect()
+    }
+
+    /// Returns those of [`Profile::kinds`] that the module `faults` generates.
+    ///
+    /// The profile `log` makes its own changes of topic settings. The profile `load` slows a broker down by changing
+    /// its hardware: with the general faults, an operation on its small machines would outlast the run.
+    pub fn general_kinds(self) -> Vec<(FaultKind, u32)> {
+        let replaced: &[FaultKind] = match self {
+            Profile::Log => &[FaultKind::SetTopic],
+            Profile::Load => &[FaultKind::SlowCpu, FaultKind::SlowDisk],
+            _ => &[],
+        };
+        self.kinds().into_iter().filter(|(kind, _)| !replaced.contains(kind)).collect()
+    }
+
+    /// Returns the kinds of fault that no other profile has. They are not among [`Profile::kinds`].
+    pub fn exclusive_kinds(self) -> impl Iterator<Item = FaultKind> {
+        OF_ONE_PROFILE.iter().filter(move |(.., profile)| *profile == self).map(|(kind, ..)| *kind)
     }
 
     /// Returns the KRaft controller fault kinds of this profile, with their weights.
@@ -291,20 +361,11 @@ impl Profile {
         self.kinds().iter().any(|(kind, _)| *kind == FaultKind::PowerOff)
     }
 
-    /// Returns how often this fault profile may exceed Kafka's durability guarantee, by cutting the power of
-    /// `min.insync.replicas` or more brokers. `Some(n)` means in one test run out of n, and `None` means never. Records
-    /// lost in those runs are reported, but do not fail the test.
+    /// Returns how often this profile may exceed Kafka's durability guarantee, by cutting the power of
+    /// `min.insync.replicas` or more brokers. `Some(n)` means in one trial out of n, and `None` means never. Records
+    /// lost in those runs are reported, but do not fail the trial.
     pub fn beyond_the_contract(self) -> Option<u64> {
-        match self {
-            Profile::Durability => Some(5),
-            Profile::Elections
-            | Profile::Network
-            | Profile::Everything
-            | Profile::Groups
-            | Profile::Clients
-            | Profile::Quorum
-            | Profile::Transactions => None,
-        }
+        (self == Profile::Durability).then_some(5)
     }
 }
 
@@ -322,7 +383,12 @@ impl fmt::Display for Profile {
 impl FaultKind {
     /// Returns all fault kinds.
     pub fn all() -> impl Iterator<Item = FaultKind> {
-        TABLE.iter().chain(OF_CONTROLLERS).map(|row| row.0)
+        FaultKind::named().map(|(kind, _)| kind)
+    }
+
+    fn named() -> impl Iterator<Item = (FaultKind, &'static str)> {
+        let weighted = TABLE.iter().chain(OF_CONTROLLERS).map(|row| (row.0, row.1));
+        weighted.chain(OF_ONE_PROFILE.iter().map(|row| (row.0, row.1)))
     }
 
     /// Returns the group of fault kinds with a similar effect that this kind belongs to.
@@ -373,19 +439,21 @@ impl FaultKind {
             | FaultKind::ProducerDies
             | FaultKind::TransactionCoordinatorGoes
             | FaultKind::ProducerStandsStill
-            | FaultKind::ControllerClock => Family::Other,
+            | FaultKind::ControllerClock
+            | FaultKind::Age
+            | FaultKind::SlowConsumer
+            | FaultKind::MoveReplica
+            | FaultKind::LogDirFails
+            | FaultKind::Quota
+            | FaultKind::ResizePool
+            | FaultKind::LimitConnections => Family::Other,
         }
     }
 
     /// Returns the name of this kind of fault, such as `controller-dies`. The name is stable, and appears in the report
-    /// of which faults the random test runs covered.
+    /// of which faults the trials covered.
     pub fn name(self) -> &'static str {
-        TABLE
-            .iter()
-            .chain(OF_CONTROLLERS)
-            .find(|row| row.0 == self)
-            .expect("every fault kind has a row in the table of weights")
-            .1
+        FaultKind::named().find(|(kind, _)| *kind == self).expect("every kind of fault has a row").1
     }
 }
 
@@ -395,21 +463,21 @@ mod tests {
 
     #[test]
     fn every_fault_kind_has_one_row_and_is_used_by_a_profile() {
-        for (index, row) in TABLE.iter().chain(OF_CONTROLLERS).enumerate() {
-            assert_eq!(row.0 as usize, index, "{:?}", row.0);
+        for (index, kind) in FaultKind::all().enumerate() {
+            assert_eq!(kind as usize, index, "{kind:?}");
         }
         for row in TABLE {
-            let is_drawn = |profile: Profile| profile.kinds().iter().any(|(kind, _)| *kind == row.0);
+            let is_generated = |profile: Profile| profile.kinds().iter().any(|(kind, _)| *kind == row.0);
             assert!(
                 [Profile::Everything, Profile::Groups, Profile::Clients, Profile::Transactions]
                     .into_iter()
-                    .any(is_drawn)
+                    .any(is_generated)
             );
         }
-        // Check that the fault profile `quorum` can inject every kind of KRaft controller fault.
+        // Check that the profile `quorum` can inject every kind of KRaft controller fault.
         assert_eq!(Profile::Quorum.controller_kinds().len(), OF_CONTROLLERS.len());
-        for profile in Profile::ALL {
-            assert_eq!(Profile::parse(profile.name()), Some(profile));
+        for (column, profile) in Profile::ALL.into_iter().enumerate() {
+            assert_eq!((Profile::read(profile.name()).ok(), profile as usize), (Some(profile), column));
         }
         let old = Profile::Transactions.check(&Era::parse("0.10.2").unwrap()).unwrap_err().to_string();
         assert!(old.contains("has no transactions"), "{old}");

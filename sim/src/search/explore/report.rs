@@ -1,8 +1,9 @@
-//! The output of `trial explore`: one line for each failing test run, and a summary.
+//! The output of `trial explore`: one line for each failing trial, and a summary.
 
 use super::coverage::{Coverage, Standing};
 use super::figures::SearchFigures;
 use super::found::replay_line;
+use super::profile::FaultKind;
 use super::search::Summary;
 use super::trial::{Outcome, Question};
 use crate::observers::checkers::memory::transactions::Count;
@@ -15,27 +16,26 @@ use kafka::rules::Rules;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// Formats the header that `trial explore` prints: the Kafka release, the fault profile, the first seed followed by
-/// `remark`, and any cluster file or settings that the user supplied.
+/// Formats the header that `trial explore` prints: the Kafka release, the profile, the first seed followed by `remark`,
+/// and any cluster file or settings that the user supplied.
 pub fn head(question: &Question, first_seed: u64, remark: &str) -> String {
     head_with(question, &format!("seeds from {first_seed}{remark}"))
 }
 
 /// Formats the header of a search. `which_trials` ends its first line.
 pub(crate) fn head_with(question: &Question, which_trials: &str) -> String {
-    let (version, Question { era: kafka_release, ground, .. }) = (env!("CARGO_PKG_VERSION"), question);
-    let fault_profile = question.any_profile();
+    let (version, Question { era: kafka_release, base, .. }) = (env!("CARGO_PKG_VERSION"), question);
+    let fault_profile = question.profile;
     let mut text = format!("trial {version}  era {kafka_release}  profile {fault_profile}  {which_trials}\n");
-    if !ground.is_drawn() {
-        let cluster = ground.cluster.iter().map(|own| format!("cluster defined in {file}", file = own.file));
-        let set = ground.set.iter().map(|(name, value)| format!("{name}={value}"));
+    if !base.is_generated() {
+        let cluster = base.cluster.iter().map(|own| format!("cluster defined in {file}", file = own.file));
+        let set = base.set.iter().map(|(name, value)| format!("{name}={value}"));
         text += &format!("{}\n", cluster.chain(set).collect::<Vec<_>>().join("  "));
     }
     text
 }
 
-/// Formats the `trial replay` command line that reproduces a failing test run, with its cause or its violated
-/// properties as a comment.
+/// Formats the replay line that reproduces a failing trial, with its cause or its violated properties as a comment.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
     let replay_command = replay_line(outcome, failure);
@@ -48,7 +48,7 @@ pub fn failing(outcome: &Outcome) -> Option<String> {
     })
 }
 
-/// Describes a failing test run as JSON.
+/// Describes a failing trial as JSON.
 pub fn failing_json(outcome: &Outcome) -> Option<Value> {
     let failure = outcome.failure.as_ref()?;
     let explained = failure.attribution.iter().flat_map(|attribution| &attribution.0);
@@ -68,7 +68,7 @@ pub fn failing_json(outcome: &Outcome) -> Option<Value> {
     }))
 }
 
-/// Describes a failing test run as JSON, together with the work that its search has done so far.
+/// Describes a failing trial as JSON, together with the work that its search has done so far.
 pub(crate) fn failing_json_in(so_far: &Summary, outcome: &Outcome) -> Option<Value> {
     let mut json = failing_json(outcome)?;
     json["search_trials"] = so_far.trials.into();
@@ -89,7 +89,7 @@ fn cause_json(cause: &Cause) -> Value {
     }
 }
 
-/// Formats a count of random test runs, such as "1 trial" or "2,000 trials".
+/// Formats a count of trials, such as "1 trial" or "2,000 trials".
 pub fn trials(count: u64) -> String {
     if count == 1 { "1 trial".to_owned() } else { format!("{} trials", number(count)) }
 }
@@ -112,7 +112,7 @@ pub(crate) fn number(count: u64) -> String {
     text
 }
 
-/// Formats the summary of a series of random test runs that took `millis` milliseconds.
+/// Formats the summary of a search that took `millis` milliseconds.
 pub fn summary(summary: &Summary, millis: u64) -> String {
     summary_naming_by("seed", summary, millis)
 }
@@ -142,7 +142,7 @@ fn summary_naming_by(noun: &str, summary: &Summary, millis: u64) -> String {
         rows.push(vec![(*property).to_owned(), number(kind.trials), format!("{noun} {}", kind.first)]);
     }
     match summary.failing {
-        0 => text += "no trial (random test run) fails\n",
+        0 => text += "no trial fails\n",
         failing => {
             text += &format!("{} {}\n\n", trials(failing), if failing == 1 { "fails" } else { "fail" });
             text += &table(&rows, &[]);
@@ -272,9 +272,9 @@ fn paragraph(title: &str, parts: &[String]) -> String {
     format!("\n{}\n", lines.join("\n"))
 }
 
-/// Formats the coverage report: what occurred in the random test runs and what never did. The report helps to tune the
-/// weights of the fault kinds.
-pub fn coverage(question: &Question, coverage: &Coverage) -> String {
+/// Formats the coverage report: what occurred in the trials and what never did. The report helps to tune the weights of
+/// the `enabled` kinds of fault.
+pub fn coverage(enabled: &[FaultKind], coverage: &Coverage) -> String {
     let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect();
     let all_rules = Rules::list().len();
     let silent = coverage.silent();
@@ -283,11 +283,11 @@ pub fn coverage(question: &Question, coverage: &Coverage) -> String {
          {events_seen} of {all_events} kinds of protocol event\n  \
          {faults_seen} of {all_faults} kinds of fault\n  \
          {changes_seen} kinds of partition state change\n  \
-         {rules_seen} of {all_rules} behaviours that differ between Kafka releases\n",
+         {rules_seen} of {all_rules} rules\n",
         events_seen = coverage.notes.len(),
         all_events = coverage.notes.len() + silent.len(),
         faults_seen = coverage.faults.len(),
-        all_faults = question.kinds().len(),
+        all_faults = enabled.len(),
         changes_seen = coverage.moves.len(),
         rules_seen = decided.len(),
     );
@@ -303,7 +303,7 @@ pub fn coverage(question: &Question, coverage: &Coverage) -> String {
         &moves.collect::<Vec<_>>(),
     );
     let mut never: Vec<String> = silent.iter().map(|name| (*name).to_owned()).collect();
-    never.extend(coverage.spared(question).iter().map(|name| (*name).to_owned()));
+    never.extend(coverage.spared(enabled).iter().map(|name| (*name).to_owned()));
     for from in Standing::ALL {
         for to in Standing::ALL.into_iter().filter(|to| *to != from) {
             if !coverage.moves.keys().any(|seen| (seen.0, seen.1) == (from, to)) {
@@ -318,7 +318,7 @@ pub fn coverage(question: &Question, coverage: &Coverage) -> String {
     text
 }
 
-/// Converts the summary of a series of random test runs to JSON.
+/// Converts the summary of a search to JSON.
 pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Value {
     let kinds: Vec<Value> = summary
         .kinds
@@ -328,9 +328,9 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "era": question.era.to_string(),
-        "profile": question.any_profile().name(),
-        "cluster": question.ground.cluster.as_ref().map(|own| &own.file),
-        "set": question.ground.set.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>(),
+        "profile": question.profile.name(),
+        "cluster": question.base.cluster.as_ref().map(|own| &own.file),
+        "set": question.base.set.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>(),
         "trials": summary.trials,
         "failing": summary.failing,
         "records_wanted": summary.records.0,
@@ -352,7 +352,7 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
             "file": plan.file,
         })).collect::<Vec<_>>(),
         "analysed": summary.attributed,
-    "unattributed": summary.unattributed,
+        "unattributed": summary.unattributed,
         "from_one_seed_alone": summary.alone,
         "excused": summary.excused,
         "controllers_died": summary.quorum.0,
@@ -365,6 +365,6 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
             json!({ "by": by, "records": records, "trials": trials })
         }).collect::<Vec<_>>(),
         "never_seen": summary.coverage.silent(),
-        "never_drawn": summary.coverage.spared(question),
+        "never_drawn": summary.coverage.spared(&question.kinds()),
     })
 }

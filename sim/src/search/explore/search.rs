@@ -1,5 +1,5 @@
-//! Summarizes the outcomes of many random test runs. The calling command decides how many runs there are, and on how
-//! many threads.
+//! Summarizes the outcomes of many trials. The calling command decides how many runs there are, and on how many
+//! threads.
 
 use super::coverage::Coverage;
 use super::trial::{Outcome, Question};
@@ -10,91 +10,91 @@ use crate::simulation::World;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The default seed of the first test run. Seed 0 is not used, because it disables network jitter.
+/// The default seed of the first trial. Seed 0 is not used, because it disables network jitter.
 pub const FIRST_SEED: u64 = 1;
 
-/// The number of test runs that have one kind of failure, and the lowest seed among them.
+/// The number of trials that have one kind of failure, and the lowest seed among them.
 #[derive(Clone, Debug)]
 pub struct Kind {
-    /// The number of random test runs that failed in the same way.
+    /// The number of trials that failed in the same way.
     pub trials: u64,
-    /// The lowest seed whose test run has this kind of failure.
+    /// The lowest seed whose trial has this kind of failure.
     pub first: u64,
 }
 
 /// Identifies a kind of failure by the names of the violated properties and by the causes that were found.
 pub type Way = (Vec<&'static str>, Vec<Cause>);
 
-/// The shortest generated scenario among the test runs that have one kind of failure. If several are equally short, the
+/// The shortest generated scenario among the trials that have one kind of failure. If several are equally short, the
 /// one with the lowest seed is kept.
 #[derive(Clone, Debug)]
 pub struct Shortest {
-    /// The number of random test runs that violated the same properties for the same causes.
+    /// The number of trials that violated the same properties for the same causes.
     pub trials: u64,
     /// The number of steps in the generated scenario, including those nested in `when` steps.
     pub steps: u64,
-    /// The seed of the shortest generated scenario among the test runs that failed in the same way.
+    /// The seed of the shortest generated scenario among the trials that failed in the same way.
     pub seed: u64,
     /// The name of the file that holds the generated scenario, once it has been written.
     pub file: Option<String>,
 }
 
-/// The combined outcome of a set of test runs. It does not depend on the order of the test runs.
+/// The combined outcome of a set of trials. It does not depend on the order of the trials.
 #[derive(Clone, Default, Debug)]
-pub struct Summary {
-    /// The number of random test runs.
+pub(crate) struct Summary {
+    /// The number of trials.
     pub trials: u64,
-    /// The number of failing test runs.
+    /// The number of failing trials.
     pub failing: u64,
     /// The total number of simulation events.
     pub events: u64,
-    /// A hash that combines the seed and the simulation events of every test run. The same test runs give the same hash
-    /// on every machine.
+    /// A hash that combines the seed and the simulation events of every trial. The same trials give the same hash on
+    /// every machine.
     pub hash: u64,
-    /// The failing test runs for each violated property. A run that violates several properties is counted under each.
+    /// The failing trials for each violated property. A run that violates several properties is counted under each.
     pub properties: BTreeMap<&'static str, Kind>,
-    /// The failing test runs, grouped by the list of properties that they violate. Each list is in the order in which
-    /// the properties were first violated.
+    /// The failing trials, grouped by the list of properties that they violate. Each list is in the order in which the
+    /// properties were first violated.
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
     /// For each kind of failure, the shortest generated scenario that has it.
     pub shortest: BTreeMap<Way, Shortest>,
     /// Record losses that are expected with the chosen settings, grouped by reason (such as `acks=1`). Each value is
-    /// the number of lost records and the number of test runs that lost records.
+    /// the number of lost records and the number of trials that lost records.
     pub declared: BTreeMap<&'static str, (u64, u64)>,
     /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
-    /// The number of test runs in which applications tried to send records but none was written.
+    /// The number of trials in which applications tried to send records but none was written.
     pub silent: u64,
-    /// The number of test runs in which a partition had a valid reason not to recover. For example, its whole ISR was
-    /// down at the end of the run.
+    /// The number of trials in which a partition had a valid reason not to recover. For example, its whole ISR was down
+    /// at the end of the run.
     pub excused: u64,
     /// How often KRaft controllers went down, and the number of quorum elections.
     pub quorum: (u64, u64),
-    /// The numbers of started, committed and aborted transactions, summed over all test runs.
+    /// The numbers of started, committed and aborted transactions, summed over all trials.
     pub transactions: Count,
-    /// The failing test runs for each cause of failure. A run with several causes is counted under each.
+    /// The failing trials for each cause of failure. A run with several causes is counted under each.
     pub causes: BTreeMap<Cause, Kind>,
-    /// The number of failing test runs that were analysed to find the cause.
+    /// The number of failing trials that were analysed to find the cause.
     pub attributed: u64,
-    /// The number of failing test runs whose cause is unknown.
+    /// The number of failing trials whose cause is unknown.
     pub unattributed: u64,
-    /// The number of test runs with a failure that did not recur with other seeds or timing. The cause reported for
-    /// such a failure is based on a single run.
+    /// The number of trials with a failure that did not recur with other seeds or timing. The cause reported for such a
+    /// failure is based on a single run.
     pub alone: u64,
-    /// Counts of what occurred in the test runs: protocol events, uses of Kafka behaviours that differ between
-    /// releases, injected faults, and changes of partition leaders and ISRs.
+    /// Counts of what occurred in the trials: protocol events, uses of rules, injected faults, and changes of partition
+    /// leaders and ISRs.
     pub coverage: Coverage,
 }
 
 impl Summary {
-    /// Adds a test run to the summary. Returns how many earlier test runs violated the same properties.
+    /// Adds a trial to the summary. Returns how many earlier trials violated the same properties.
     pub fn take(&mut self, outcome: &Outcome) -> u64 {
         let before = self.kinds.get(&outcome.fails_by).map_or(0, |kind| kind.trials);
         self.add(&Summary::of(outcome));
         before
     }
 
-    /// Returns the summary of a single test run.
+    /// Returns the summary of a single trial.
     fn of(outcome: &Outcome) -> Summary {
         let Outcome { seed, events, records, quorum, transactions, .. } = *outcome;
         let mut one = Summary {
@@ -124,7 +124,7 @@ impl Summary {
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
         }
-        // The summary groups failing test runs by their causes. List no causes for a run if any of its failures has an
+        // The summary groups failing trials by their causes. List no causes for a run if any of its failures has an
         // unknown cause. This separates it from the runs whose causes are all known.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
         let plan = Shortest { trials: 1, steps: executed_steps(&failure.scenario) as u64, seed, file: None };
@@ -132,7 +132,7 @@ impl Summary {
         one
     }
 
-    /// Adds the test runs of another summary to this one.
+    /// Adds the trials of another summary to this one.
     pub fn add(&mut self, other: &Summary) {
         let both = |own: &mut (u64, u64), other: &(u64, u64)| *own = (own.0 + other.0, own.1 + other.1);
         let kinds = |own: &mut Kind, other: &Kind| {
@@ -175,7 +175,7 @@ fn merge<K: Ord + Clone, V: Clone>(
 /// A determinism failure: two runs of the same generated scenario with the same seed differ.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mismatch {
-    /// The seed of the test run.
+    /// The seed of the trial.
     pub seed: u64,
     /// A description of the first difference between two runs that had the same seed, and so should have been
     /// identical.
@@ -189,8 +189,8 @@ impl fmt::Display for Mismatch {
     }
 }
 
-/// Runs the random test of a seed twice to check determinism. If the results differ, runs it twice more while recording
-/// the hash after every event, to find the first event that differs.
+/// Runs the trial of a seed twice to check determinism. If the results differ, runs it twice more while recording the
+/// hash after every event, to find the first event that differs.
 ///
 /// # Errors
 /// If the two runs differ.
@@ -231,8 +231,8 @@ pub fn twice(question: &Question, seed: u64) -> Result<Outcome, Mismatch> {
     Err(Mismatch { seed, what })
 }
 
-/// Runs the random test of a seed, and returns one entry per observed simulation event: the virtual time, and the hash
-/// of all events so far. Comparing two of these lists shows where two runs diverge.
+/// Runs the trial of a seed, and returns one entry per observed simulation event: the virtual time, and the hash of all
+/// events so far. Comparing two of these lists shows where two runs diverge.
 fn trail(question: &Question, seed: u64) -> Vec<(u64, u64)> {
     let mut trail = Vec::new();
     question.trial_watched(

@@ -4,7 +4,7 @@
 //! real cluster goes through in a day. Some runs have small segments, so that logs roll.
 
 use super::draw::{Draw, Draws, Purpose};
-use super::profile::{AnyProfile, Profile};
+use super::profile::Profile;
 use super::{clients, groups, load, log, quorum, transactions};
 use crate::scenarios::cluster::{Brokers, ClientSpec, Cluster, Disks, JournalWord, Network, TopicSpec};
 use crate::scenarios::words::{Many, Partition, Setting, Span, Table};
@@ -67,31 +67,34 @@ pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) 
 }
 
 /// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
-pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
-    cluster_for(draws, era, profile.into())
-}
-
-pub(super) fn cluster_for(draws: &Draws, era: &Era, profile: AnyProfile) -> (Cluster, Shape) {
-    let (mut cluster, mut shape) = drawn(draws, era, profile.base());
+pub(crate) fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+    let (mut cluster, mut shape) = common_cluster(draws, era, profile);
     match profile {
-        AnyProfile::Basic(_) => {}
-        AnyProfile::Log => log::vary_cluster(draws, era, &mut cluster, &mut shape),
-        AnyProfile::Load => load::vary_cluster(draws, era, &mut cluster, &mut shape),
+        Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),
+        Profile::Clients => clients::vary(draws, era, &mut cluster.clients, &mut shape),
+        Profile::Transactions => transactions::add(draws, era, &mut cluster, &mut shape),
+        Profile::Log => log::vary_cluster(draws, era, &mut cluster, &mut shape),
+        Profile::Load => load::vary_cluster(draws, era, &mut cluster, &mut shape),
+        _ => {}
     }
-    if !matches!(profile, AnyProfile::Basic(_)) {
+    if matches!(
+        profile,
+        Profile::Groups | Profile::Clients | Profile::Transactions | Profile::Log | Profile::Load
+    ) {
         wait_longer(&mut cluster);
     }
-    quorum::adapt_cluster(&mut cluster, era, profile.base());
+    quorum::adapt_cluster(&mut cluster, era, profile);
     (cluster, shape)
 }
 
-fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+/// Generates the brokers, topics and clients that the clusters of all profiles have.
+fn common_cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     let draw = draws.about(Purpose::Shape, 0);
     let brokers = draw.weighed(0, &[(2u32, 2), (3, 6), (4, 2), (5, 1)]);
     let (mut settings, mut shape) = broker_settings(draws.about(Purpose::BrokerSettings, 0), brokers);
     let mut topics = Table::default();
-    // The fault profile `groups` gets a second topic more often than other profiles do. A second topic lets the members
-    // of a consumer group have different subscriptions.
+    // The profile `groups` gets a second topic more often than other profiles do. A second topic lets the members of a
+    // consumer group have different subscriptions.
     let second = if profile == Profile::Groups { 4 } else { 1 };
     for (index, name) in ["t", "u"].into_iter().take(draw.weighed(1, &[(1, 4), (2, second)])).enumerate() {
         let (spec, min_isr) = topic(draws, profile, index as u32, brokers);
@@ -111,7 +114,7 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         bandwidth: None,
     };
     let controller_at = draw.up_to(5, u64::from(brokers) - 1) as u32;
-    let mut cluster = Cluster {
+    let cluster = Cluster {
         controllers: None,
         features: Table::default(),
         initial_controllers: None,
@@ -128,19 +131,12 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         machines: Default::default(),
         application: Default::default(),
     };
-    match profile {
-        Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),
-        Profile::Clients => clients::vary(draws, era, &mut cluster.clients, &mut shape),
-        Profile::Transactions => transactions::add(draws, era, &mut cluster, &mut shape),
-        _ => return (cluster, shape),
-    }
-    wait_longer(&mut cluster);
     (cluster, shape)
 }
 
 /// Makes empty fetches less frequent, by raising `replica.fetch.wait.max.ms` and the consumers' `fetch.max.wait.ms`.
-/// Test runs with the fault profiles `groups`, `clients`, `transactions`, `log` and `load` are long, and would
-/// otherwise simulate mostly empty fetches.
+/// Trials with the profiles `groups`, `clients`, `transactions`, `log` and `load` are long, and would otherwise
+/// simulate mostly empty fetches.
 fn wait_longer(cluster: &mut Cluster) {
     set(&mut cluster.settings, "replica.fetch.wait.max.ms", 1_000);
     let consumers = cluster.clients.0.iter_mut().filter(|(name, _)| name.starts_with("consumer-"));
@@ -220,7 +216,7 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
         assignment.push(order[..factor as usize].to_vec());
     }
     let mut settings = Table::default();
-    // Choose `min.insync.replicas=1` less often if the fault profile tests power loss. With that value, Kafka does not
+    // Choose `min.insync.replicas=1` less often if the profile tests power loss. With that value, Kafka does not
     // guarantee that records survive a power loss. The scenario would then normally contain no power loss.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
     let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
@@ -252,7 +248,7 @@ fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> 
         set(&mut settings, "acks", acks);
         set(&mut settings, "request.timeout.ms", draw.of(0, &[1_000, 2_000, 3_000]));
         // Since Kafka 2.1 a producer retries for two minutes by default (`delivery.timeout.ms`). That is longer than
-        // the test run, so set a shorter timeout.
+        // the trial, so set a shorter timeout.
         if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
             set(&mut settings, "delivery.timeout.ms", draw.of(3, &[4_000, 8_000, 12_000]));
         }
@@ -267,7 +263,7 @@ fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> 
         clients.add(name, spec).expect("client names are unique");
     }
     // Shorten the consumers' `request.timeout.ms`. Before Kafka 2.0 its default is five minutes, which is longer than a
-    // test run.
+    // trial.
     let mut settings = Table::default();
     set(&mut settings, "request.timeout.ms", 11_000);
     // Lower the consumers' `metadata.max.age.ms`. A stale leader returns no fetch error. Its consumers therefore find

@@ -8,15 +8,15 @@
 //! Coordinators fail and move, transaction requests and records are delayed or lost, and producers are killed. At the
 //! end all transactions are closed, and none may hold back the last stable offset ([`LIVENESS`]).
 //!
-//! With the fault profiles `clients` and `everything`, one generated scenario in eight has a transactional application
-//! in addition to its other producers. Group members that commit offsets in transactions are generated in
-//! `transforms.rs`.
+//! With the profiles `clients` and `everything`, one generated scenario in eight has a transactional application in
+//! addition to its other producers. Group members that commit offsets in transactions are generated in `transforms.rs`.
 //!
 //! Changes of `transaction.version` are not generated here.
 
 use super::draw::{Draws, Purpose};
-use super::faults::Drawing;
-use super::profile::{FaultKind, Profile, has_transactions};
+use super::extensions::Draft;
+use super::faults::FaultBuilder;
+use super::profile::{FaultKind, has_transactions};
 use super::settings::{Shape, millis, set};
 use super::workload::Planned;
 use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
@@ -68,22 +68,11 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     add_clients(draws, era, ids, cluster, shape);
 }
 
-/// Adds a transactional producer to some generated scenarios whose fault profile is not `transactions`. Returns whether
-/// it added one.
-pub(super) fn mix_in(
-    draws: &Draws,
-    era: &Era,
-    profile: Profile,
-    cluster: &mut Cluster,
-    shape: &mut Shape,
-) -> bool {
-    let is_one = matches!(profile, Profile::Clients | Profile::Everything)
-        && has_transactions(era)
-        && draws.about(Purpose::Transactions, 0).one_in(11, 8);
-    if is_one {
-        add_one_producer(draws, era, cluster, shape);
+/// Adds a transactional producer to one plan in eight.
+pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
+    if has_transactions(plan.era) && draws.about(Purpose::Transactions, 0).one_in(11, 8) {
+        add_one_producer(draws, plan.era, &mut plan.cluster, &mut plan.shape);
     }
-    is_one
 }
 
 /// Adds one transactional producer to a cluster, and keeps the existing producers. `__transaction_state` and
@@ -235,7 +224,7 @@ const TRANSACTION_APIS: [(&str, u32); 7] = [
     ("AddOffsetsToTxn", 1),
 ];
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Generates a fault that disrupts transactions: the transaction coordinator fails, requests or responses are
     /// delayed or dropped, or a producer is paused.
     pub(super) fn transaction_fault(&mut self, kind: FaultKind) {
@@ -285,7 +274,7 @@ impl Drawing<'_> {
 }
 
 /// Returns the steps that resume all transactional producers and abort their open transactions.
-pub fn settle(shape: &Shape) -> Vec<Step> {
+pub fn heal(shape: &Shape) -> Vec<Step> {
     let all = || shape.transactional.iter();
     let resume = all().map(|name| Step::Resume(Role::Node(name.clone())));
     resume.chain(all().map(|name| Step::Abort(Many(vec![name.clone()])))).collect()
@@ -294,7 +283,8 @@ pub fn settle(shape: &Shape) -> Vec<Step> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::explore::plan;
+    use crate::search::explore::profile::Profile;
+    use crate::search::explore::trial::Question;
 
     #[test]
     fn some_plans_of_clients_and_of_everything_have_transactions() {
@@ -305,7 +295,7 @@ mod tests {
             ("0.10.2", Profile::Clients, 0),
         ] {
             let era = Era::parse(release).expect("a release");
-            let plans = (1..20).map(|seed| plan::draw(&era, &[], profile, seed).scenario);
+            let plans = (1..20).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
             let with = plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Begin(_))));
             assert_eq!(with.count(), expected, "{release} {profile}");
         }

@@ -5,9 +5,10 @@
 //! or killed just after a record arrives, for less or more than its session timeout. The other faults of the scenario
 //! also apply.
 //!
-//! With the fault profile `transactions`, one generated scenario in four has this application.
+//! With the profile `transactions`, one generated scenario in four has this application.
 
 use super::draw::{Draws, Purpose};
+use super::extensions::Draft;
 use super::profile::has_transactions;
 use super::settings::{Shape, millis, set};
 use super::workload::{Planned, produce};
@@ -32,17 +33,11 @@ const SESSION: u64 = 6_000;
 /// The number of records that are sent to the input topic of the consume-transform-produce application.
 const RECORDS: u32 = 8;
 
-/// Adds the consume-transform-produce application to one generated scenario in four. Returns the application's steps
-/// and faults, or nothing for the other scenarios.
-pub(super) fn add_to_some(
-    draws: &Draws,
-    era: &Era,
-    cluster: &mut Cluster,
-    shape: &Shape,
-    window: Micros,
-) -> Vec<Planned> {
-    let has_one = has_transactions(era) && draws.about(Purpose::Transforms, 0).one_in(0, 4);
-    if has_one { add(draws, era, cluster, shape, window) } else { Vec::new() }
+/// Adds the consume-transform-produce application to one plan in four.
+pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
+    if has_transactions(plan.era) && draws.about(Purpose::Transforms, 0).one_in(0, 4) {
+        plan.planned.extend(add(draws, plan.era, &mut plan.cluster, &plan.shape, plan.window));
+    }
 }
 
 /// Adds the consume-transform-produce application to a generated scenario. Returns the application's steps and faults.
@@ -111,7 +106,7 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
     set(&mut writes, "transactional.id", producer.replace("producer", "x"));
     set(&mut writes, "transaction.timeout.ms", timeout);
     set(&mut writes, "request.timeout.ms", 5_000);
-    // Shorten the producer's `delivery.timeout.ms`, because the default of two minutes is longer than the test run.
+    // Shorten the producer's `delivery.timeout.ms`, because the default of two minutes is longer than the trial.
     if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
         set(&mut writes, "delivery.timeout.ms", 12_000);
     }
@@ -127,14 +122,14 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::explore::plan;
     use crate::search::explore::profile::Profile;
+    use crate::search::explore::trial::Question;
 
     #[test]
     fn only_some_transaction_plans_have_a_transform() {
         let era = Era::parse("2.4").expect("a release");
         let with = |profile| {
-            let plans = (1..=40).map(|seed| plan::draw(&era, &[], profile, seed).scenario);
+            let plans = (1..=40).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
             plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Transform(_)))).count()
         };
         assert!((5..=15).contains(&with(Profile::Transactions)));

@@ -1,8 +1,8 @@
-//! Runs one random test, called a trial: generates a scenario, runs it and checks the result.
+//! Runs one trial: generates a scenario, runs it and checks the result.
 //!
 //! A trial fails in any of these cases:
 //!
-//! - A correctness property is violated.
+//! - A property is violated.
 //! - The run never ends.
 //! - An acknowledged record is lost, although neither the settings nor the faults allow that.
 //!
@@ -14,13 +14,12 @@
 
 pub use crate::search::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
-use super::any_profile::overrides_in;
 use super::base_cluster::BaseCluster;
 use super::coverage::{Coverage, Moves};
 use super::figures::SearchFigures;
 use super::line::{self, Line};
-use super::plan::{self, Drawn, Generation};
-use super::profile::{AnyProfile, FaultKind, Profile};
+use super::plan::{self, GeneratedPlan};
+use super::profile::{FaultKind, Profile};
 use super::quorum;
 use crate::observers::checkers::excuse::{Excuse, excuses};
 use crate::observers::checkers::memory::transactions::Count;
@@ -43,44 +42,34 @@ use std::collections::{BTreeMap, BTreeSet};
 /// is repeated with a higher limit. The second attempt decides whether the run is reported as never ending.
 pub(super) const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
-/// The parameters of a series of random test runs (`trial explore`): what the scenarios are generated from, and which
-/// properties are checked.
+/// The parameters of a search: what its plans are generated from, and which properties are checked.
 #[derive(Clone, Debug)]
-pub struct Question {
-    /// The Kafka release to simulate, including the user's overrides of behaviours that differ between releases.
+pub(crate) struct Question {
+    /// The release to simulate, with `rules` applied.
     pub era: Era,
-    /// The Kafka behaviours for which the user has overridden the simulated release's default, as pairs of name and
-    /// value.
-    ///
-    /// This list also stores the selected fault profile, as `profile=NAME`, if the enum `Profile` has no variant for it
-    /// (as for `log`). [`Question::overrides`] returns the list without that entry.
+    /// The rules that the user has overridden.
     pub rules: Vec<Override>,
-    /// The fault profile, which selects the kinds of fault to inject. Some profiles, such as `log`, have no variant in
-    /// the enum [`Profile`]. For those, this field holds the variant that the profile is based on. Use
-    /// [`Question::any_profile`] to get the profile that the user selected.
     pub profile: Profile,
-    /// The properties whose violation fails a test run. Empty means all properties.
+    /// The properties whose violation fails a trial. Empty means all properties.
     pub properties: Vec<String>,
-    /// The cluster and settings that the user gave as the basis of every generated scenario, if any.
-    pub ground: BaseCluster,
-    /// Whether the periodic timers of nodes start at random times that depend on the seed, or at fixed times. Fixed
-    /// times are needed to reproduce `trial replay` commands from older versions of Trial, which had no random start
-    /// times.
-    ///
-    /// With fixed times, `--profile everything` generates no retention and no compaction.
+    /// The cluster and settings that the user gave as the basis of every plan, if any.
+    pub base: BaseCluster,
+    /// Whether the periodic timers of nodes start at times that depend on the seed, or at fixed times.
     pub phases: Phases,
+    /// Whether some plans of the profile `everything` have retention and compaction.
+    pub mixes_in_retention: bool,
 }
 
-/// The result of one test run.
+/// The result of one trial.
 #[derive(Clone, Debug)]
-pub struct Outcome {
-    /// The seed of the test run.
+pub(crate) struct Outcome {
+    /// The seed of the trial.
     pub seed: u64,
-    /// A hash of all simulation events of the test run.
+    /// A hash of all simulation events of the trial.
     pub hash: u64,
     /// The number of simulation events.
     pub events: u64,
-    /// The violated properties, in the order of their first violation. Empty if the test run passed.
+    /// The violated properties, in the order of their first violation. Empty if the trial passed.
     pub fails_by: Vec<&'static str>,
     /// The number of records whose loss is allowed, grouped by the reason that allows it, such as `acks=1`.
     pub declared: BTreeMap<&'static str, u64>,
@@ -90,54 +79,54 @@ pub struct Outcome {
     pub excuses: Vec<Excuse>,
     /// How often KRaft controllers went down, and the number of quorum elections. Both are zero with ZooKeeper.
     pub quorum: (u64, u64),
-    /// The numbers of started, committed and aborted transactions in the test run.
+    /// The numbers of started, committed and aborted transactions in the trial.
     pub transactions: Count,
-    /// The coverage of the test run: which protocol events, release-dependent Kafka behaviours, kinds of fault, and
-    /// changes of leader or ISR occurred in it.
+    /// The coverage of the trial: which protocol events, rules, kinds of fault, and changes of leader or ISR occurred
+    /// in it.
     pub coverage: Coverage,
-    /// The details of the failure, if the test run failed.
+    /// The details of the failure, if the trial failed.
     pub failure: Option<Box<Failure>>,
 }
 
-/// The details of a failing test run.
+/// The details of a failing trial.
 #[derive(Clone, Debug)]
-pub struct Failure {
-    /// The `trial replay` command line that reproduces the failing test run.
+pub(crate) struct Failure {
+    /// The replay line that reproduces the failing trial.
     pub line: Line,
     /// A scenario that reproduces the failing run exactly. It has the steps that were executed, and the failure as its
     /// expected result.
     pub scenario: Scenario,
     /// All property violations of the run.
     pub violations: Vec<Violation>,
-    /// The causes of the test run's failure. `None` if the failure has not been analysed.
+    /// The causes of the trial's failure. `None` if the failure has not been analysed.
     pub attribution: Option<Attribution>,
 }
 
 /// Runs a generated scenario. If the run reaches the limit on the number of simulation events, runs it once more with a
 /// higher limit. The callback `begins` is called before each attempt.
 pub fn realise_to_its_end(
-    ready: &ValidScenario,
+    validated: &ValidScenario,
     seed: u64,
     begins: &mut dyn FnMut(),
     onlooker: &mut dyn FnMut(&World) -> bool,
 ) -> (RunResult, Scenario) {
-    run_with_retry(ready, seed, [BUDGET, PATIENCE], begins, onlooker)
+    run_with_retry(validated, seed, [BUDGET, PATIENCE], begins, onlooker)
 }
 
 fn run_with_retry(
-    ready: &ValidScenario,
+    validated: &ValidScenario,
     seed: u64,
     [first, last]: [Budget; 2],
     begins: &mut dyn FnMut(),
     onlooker: &mut dyn FnMut(&World) -> bool,
 ) -> (RunResult, Scenario) {
     begins();
-    let came = realise(ready, &ready.eras[0], seed, false, first, Some(&mut *onlooker));
+    let came = realise(validated, &validated.eras[0], seed, false, first, Some(&mut *onlooker));
     if came.0.unmet.is_none() || came.0.events < first.events {
         return came;
     }
     begins();
-    realise(ready, &ready.eras[0], seed, false, last, Some(onlooker))
+    realise(validated, &validated.eras[0], seed, false, last, Some(onlooker))
 }
 
 /// Checks the property names that the user gave to `trial explore`.
@@ -153,12 +142,12 @@ pub fn check_properties(names: &[String]) -> Result<(), Problem> {
 }
 
 impl Outcome {
-    /// Returns whether the random test run failed, for example by violating a correctness property.
+    /// Returns whether the trial failed, for example by violating a property.
     pub fn fails(&self) -> bool {
         !self.fails_by.is_empty()
     }
 
-    /// Returns whether every failure of this test run is caused by a bug on Trial's list of known, unfixed Kafka bugs.
+    /// Returns whether every failure of this trial is caused by a bug on Trial's list of known, unfixed Kafka bugs.
     /// Returns false if the causes have not been analysed.
     pub fn is_only_known(&self) -> bool {
         let attribution = self.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
@@ -167,7 +156,25 @@ impl Outcome {
 }
 
 impl Question {
-    /// Parses the parameters of a series of random test runs (`trial explore`).
+    /// Returns the default parameters for a release and a profile.
+    pub fn new(era: Era, profile: Profile) -> Question {
+        Question {
+            era,
+            rules: Vec::new(),
+            profile,
+            properties: Vec::new(),
+            base: BaseCluster::default(),
+            phases: Phases::Drawn,
+            mixes_in_retention: true,
+        }
+    }
+
+    /// Returns the parameters with fixed timers and without added retention. The bug catalogue measures with these.
+    pub fn simplified(self) -> Question {
+        Question { phases: Phases::Fixed, mixes_in_retention: false, ..self }
+    }
+
+    /// Parses the parameters of a search.
     ///
     /// # Errors
     /// If a release, rule, profile or property is unknown, or the release does not support the profile.
@@ -180,101 +187,79 @@ impl Question {
         let mut era = eras::read(era)?;
         eras::override_rules(&mut era, rules).map_err(|(_, problem)| problem)?;
         check_properties(properties)?;
-        let profile = AnyProfile::read(profile)?;
-        profile.base().check(&era)?;
+        let profile = Profile::read(profile)?;
+        profile.check(&era)?;
         let original =
             |(rule, value): &(String, String)| (kafka::rules::original_name(rule).to_owned(), value.clone());
-        let (profile, rules) = profile.store_with(&rules.iter().map(original).collect::<Vec<_>>());
-        let properties = properties.to_vec();
-        Ok(Question {
-            era,
-            rules,
-            profile,
-            properties,
-            ground: BaseCluster::default(),
-            phases: Phases::Drawn,
-        })
-    }
-
-    /// Returns the fault profile (the kind of random test) for which the scenarios are generated.
-    pub fn any_profile(&self) -> AnyProfile {
-        AnyProfile::stored_in(self.profile, &self.rules)
-    }
-
-    /// Returns the user's overrides of Kafka behaviours that differ between releases.
-    pub fn overrides(&self) -> Vec<Override> {
-        overrides_in(&self.rules)
+        let (rules, properties) = (rules.iter().map(original).collect(), properties.to_vec());
+        Ok(Question { rules, properties, ..Question::new(era, profile) })
     }
 
     /// Returns warnings about the user's cluster and settings, if they make failures unlikely.
     pub fn notes(&self) -> Vec<String> {
-        self.ground.notes_for(&self.era, self.any_profile())
+        self.base.notes(&self.era, self.profile)
     }
 
-    /// Makes `trial explore` generate every scenario from the cluster or settings that the user gave (`ground`).
+    /// Makes `trial explore` generate every scenario from the cluster or settings that the user gave (`base`).
     /// Returns the updated parameters.
     ///
     /// # Errors
     /// If no valid scenario can be generated from that cluster and those settings.
-    pub fn on(self, ground: BaseCluster) -> Result<Question, Problem> {
-        ground.check_for(&self.era, self.any_profile())?;
-        Ok(Question { ground, ..self })
+    pub fn on(self, base: BaseCluster) -> Result<Question, Problem> {
+        base.check(&self.era, self.profile)?;
+        Ok(Question { base, ..self })
     }
 
     /// Returns the fault kinds that scenarios generated with these parameters may contain.
     pub fn kinds(&self) -> Vec<FaultKind> {
-        let own = self.ground.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
+        let own = self.base.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
         let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || self.profile == Profile::Quorum);
         let of_controllers = self.profile.controller_kinds().into_iter().filter(|_| has_quorum);
-        self.any_profile().kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind).collect()
+        let weighted = self.profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind);
+        weighted.chain(self.profile.exclusive_kinds()).collect()
     }
 
-    /// Generates the random scenario of a seed, ready to run.
-    pub fn plan(&self, seed: u64) -> (Drawn, ValidScenario) {
-        self.plan_as(Generation::newest_with(self.phases), seed)
+    /// Generates the plan of a seed, and validates it.
+    pub fn plan(&self, seed: u64) -> (GeneratedPlan, ValidScenario) {
+        let (generated, _) = plan::generate(self, seed);
+        let name = format!("{} {} {seed}", self.era, self.profile);
+        let validated = ValidScenario::of(generated.scenario.clone(), &name);
+        (
+            generated,
+            validated.unwrap_or_else(|problem| panic!("a generated scenario must be valid: {problem}")),
+        )
     }
 
-    pub(super) fn plan_as(&self, generation: Generation, seed: u64) -> (Drawn, ValidScenario) {
-        let profile = self.any_profile();
-        let (mut drawn, _) =
-            plan::draw_as(&self.ground, &self.era, &self.overrides(), profile, generation, seed);
-        drawn.scenario.phases = self.phases;
-        let (kafka_release, fault_profile) = (&self.era, profile);
-        let name = format!("{kafka_release} {fault_profile} {seed}");
-        let ready = ValidScenario::of(drawn.scenario.clone(), &name);
-        (drawn, ready.unwrap_or_else(|problem| panic!("a generated scenario must be valid: {problem}")))
-    }
-
-    /// Returns the `trial replay` command line that reproduces the test run of a seed.
-    pub fn line(&self, seed: u64, drawn: &Drawn) -> Line {
+    /// Returns the replay line that reproduces the trial of a seed.
+    pub fn line(&self, seed: u64, generated: &GeneratedPlan) -> Line {
         Line {
             era: self.era.release,
             profile: self.profile,
             seed,
             rules: self.rules.clone(),
             properties: self.properties.clone(),
-            cluster: self.ground.cluster.as_ref().map(|own| own.file.clone()),
-            set: self.ground.set.clone(),
+            cluster: self.base.cluster.as_ref().map(|own| own.file.clone()),
+            set: self.base.set.clone(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            plan: plan::hash(&drawn.scenario),
+            plan: plan::hash(&generated.scenario),
         }
     }
 
-    /// Returns the `trial replay` command line for a seed, without the version and the scenario hash. This avoids
-    /// generating the scenario.
+    /// Returns the replay line for a seed, without the version and the scenario hash. This avoids generating the
+    /// scenario.
     pub fn line_in_short(&self, seed: u64) -> String {
-        let (kafka_release, fault_profile) = (&self.era.release, self.any_profile());
+        let (kafka_release, fault_profile) = (&self.era.release, self.profile);
         let mut line = format!("trial replay era={kafka_release} profile={fault_profile} seed={seed}");
-        self.overrides().iter().for_each(|(rule, value)| line += &format!(" rule={rule}={value}"));
-        line + &line::given(self.ground.cluster.as_ref().map(|own| &*own.file), &self.ground.set)
+        self.rules.iter().for_each(|(rule, value)| line += &format!(" rule={rule}={value}"));
+        line + &line::given(self.base.cluster.as_ref().map(|own| &*own.file), &self.base.set)
     }
 
-    /// Generates and runs the random test for a seed.
+    /// Generates and runs the trial for a seed.
     pub fn trial(&self, seed: u64) -> Outcome {
         self.trial_watched(seed, None)
     }
 
-    /// Generates and runs the random test for a seed. If the test fails, looks for the causes.
+    /// Generates and runs the trial for a seed. If it fails, looks for the causes.
     pub fn attributed_trial(&self, seed: u64) -> Outcome {
         self.attributed(self.trial(seed))
     }
@@ -284,9 +269,8 @@ impl Question {
         self.explained(outcome, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
     }
 
-    /// Generates and runs the random test for a seed. If the test fails, first reruns it with the behaviour of the
-    /// newest Kafka release. Looks for the causes, like [`Question::attributed_trial`], only if that rerun does not
-    /// pass.
+    /// Generates and runs the trial for a seed. If it fails, first reruns it with the behaviour of the newest Kafka
+    /// release. Looks for the causes, like [`Question::attributed_trial`], only if that rerun does not pass.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
         self.explained(self.trial(seed), unless_fixed)
     }
@@ -306,42 +290,42 @@ impl Question {
         outcome
     }
 
-    /// Generates and runs the random test for a seed. If the callback `other` is given, it can inspect the simulated
-    /// cluster during the run. It must return true, because false stops the run.
+    /// Generates and runs the trial for a seed. If the callback `other` is given, it can inspect the simulated cluster
+    /// during the run. It must return true, because false stops the run.
     pub fn trial_watched(&self, seed: u64, other: Option<Onlooker<'_>>) -> Outcome {
         self.run_trial(seed, other).0
     }
 
-    /// Generates and runs the random test for a seed, and also returns its client figures.
+    /// Generates and runs the trial for a seed, and also returns its client figures.
     pub(crate) fn measured_trial(&self, seed: u64) -> (Outcome, SearchFigures) {
         let (outcome, result) = self.run_trial(seed, None);
         (outcome, SearchFigures::of(&result))
     }
 
     fn run_trial(&self, seed: u64, other: Option<Onlooker<'_>>) -> (Outcome, RunResult) {
-        let (drawn, ready) = self.plan(seed);
-        self.run_plan(&drawn, &ready, seed, other)
+        let (generated, validated) = self.plan(seed);
+        self.run_plan(&generated, &validated, seed, other)
     }
 
     /// Runs a generated scenario from the start.
     pub(super) fn run_plan(
         &self,
-        drawn: &Drawn,
-        ready: &ValidScenario,
+        generated: &GeneratedPlan,
+        validated: &ValidScenario,
         seed: u64,
         mut other: Option<Onlooker<'_>>,
     ) -> (Outcome, RunResult) {
         let moves = RefCell::new(Moves::default());
         let mut onlooker = |world: &World| {
-            moves.borrow_mut().look(world);
+            moves.borrow_mut().observe(world);
             other.as_mut().is_none_or(|other| other(world))
         };
         let mut begins = || *moves.borrow_mut() = Moves::default();
-        let (result, mut scenario) = realise_to_its_end(ready, seed, &mut begins, &mut onlooker);
-        let mut outcome = self.outcome(&result, &moves.borrow(), &drawn.kinds);
+        let (result, mut scenario) = realise_to_its_end(validated, seed, &mut begins, &mut onlooker);
+        let mut outcome = self.outcome(&result, &moves.borrow(), &generated.kinds);
         outcome.failure = outcome.fails().then(|| {
             scenario.verdicts.0 = vec![(self.era.to_string(), result.verdict.clone())];
-            let (line, violations) = (self.line(seed, drawn), result.violations.clone());
+            let (line, violations) = (self.line(seed, generated), result.violations.clone());
             Box::new(Failure { line, scenario, violations, attribution: None })
         });
         (outcome, result)
@@ -397,11 +381,12 @@ mod tests {
     #[test]
     fn a_busy_trial_is_rerun_with_a_larger_budget() {
         let question = Question::read("3.9", &[], "elections", &[]).unwrap();
-        let (_, ready) = question.plan(1);
+        let (_, validated) = question.plan(1);
         let run = |events: [u64; 2]| {
             let budgets = events.map(|events| Budget { events, ..BUDGET });
             let mut runs = 0;
-            let (result, _) = run_with_retry(&ready, 1, budgets, &mut || runs += 1, &mut |_: &World| true);
+            let (result, _) =
+                run_with_retry(&validated, 1, budgets, &mut || runs += 1, &mut |_: &World| true);
             (result.hash, result.unmet.is_some(), runs)
         };
         let whole = run([BUDGET.events; 2]);
@@ -413,6 +398,16 @@ mod tests {
         );
         let (_, is_endless, runs) = run([1000, 2000]);
         assert!(is_endless && runs == 2);
+    }
+
+    #[test]
+    fn a_profile_generates_exactly_the_kinds_of_fault_that_it_lists() {
+        for profile in [Profile::Log, Profile::Load] {
+            let question = Question::new(Era::parse("4.4").unwrap(), profile);
+            let kinds: BTreeSet<_> =
+                (0..400).flat_map(|seed| plan::generate(&question, seed).0.kinds).collect();
+            assert_eq!(kinds, question.kinds().into_iter().collect(), "{profile}");
+        }
     }
 
     #[test]

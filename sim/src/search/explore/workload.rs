@@ -1,5 +1,5 @@
-//! Generates the workload of a random test. Every partition gets a stream of records with distinct values. Single
-//! records are also sent close to the times of the faults.
+//! Generates the workload of a trial. Every partition gets a stream of records with distinct values. Single records are
+//! also sent close to the times of the faults.
 
 use super::draw::{Draws, Purpose};
 use super::settings::{CONSUMER, Shape};
@@ -49,8 +49,8 @@ fn writer(shape: &Shape, which: usize) -> String {
 /// sent close to the times of the faults (`moments`).
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
     let mut planned = Vec::new();
-    // In half of the test runs, the stream has at most five records for each partition. Many leader election bugs
-    // appear only when few records are written.
+    // In half of the trials, the stream has at most five records for each partition. Many leader election bugs appear
+    // only when few records are written.
     let most = draws.about(Purpose::Workload, 900).weighed(0, &[(MOST_RECORDS, 3), (5, 1), (2, 1), (1, 1)]);
     for to in 0..shape.partitions.len() {
         let draw = draws.about(Purpose::Workload, to as u32);

@@ -7,7 +7,7 @@ use crate::scenarios::eras::has_quorum;
 use crate::scenarios::problem::{Problem, list};
 use crate::scenarios::validate::ValidScenario;
 use crate::search::explore::draw::{Draw, Draws, Purpose};
-use crate::search::explore::profile::{AnyProfile, Profile};
+use crate::search::explore::profile::Profile;
 use kafka::era::{Era, Release};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -91,14 +91,16 @@ pub(crate) struct Faults {
 /// # Errors
 /// If there is no such profile, or it is one that only `trial explore` has.
 pub(crate) fn profile(name: &str) -> Result<Profile, String> {
-    let names = list(&Profile::ALL.map(Profile::name));
-    Profile::parse(name).ok_or_else(|| match AnyProfile::read(name) {
-        Ok(_) => format!(
+    let offered = Profile::ALL.into_iter().filter(|profile| !profile.needs_own_workload());
+    let names = list(&Vec::from_iter(offered.map(Profile::name)));
+    match Profile::read(name) {
+        Ok(profile) if !profile.needs_own_workload() => Ok(profile),
+        Ok(_) => Err(format!(
             "the profile `{name}` chooses the topics and the workload, so only `trial explore` has it; expected one \
              of {names}"
-        ),
-        Err(_) => format!("expected one of {names}"),
-    })
+        )),
+        Err(_) => Err(format!("expected one of {names}")),
+    }
 }
 
 impl Faults {

@@ -26,7 +26,7 @@ use crate::scenarios::run::{RunResult, first_era, run, run_kept};
 use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::profile::{AnyProfile, Profile};
+use crate::search::explore::profile::Profile;
 use crate::tools::view::{ViewModel, page, trace};
 use kafka::config::{ConfigKind, Definition, has_an_effect};
 use kafka::era::Era;
@@ -166,8 +166,8 @@ fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
 /// Returns the choices that the playground page offers to the user: Kafka releases, behaviours that differ between
 /// releases, settings, fault profiles and built-in scenarios. Also returns the JSON schema of scenario files.
 fn about() -> Value {
-    let mut profiles = Vec::from_iter(AnyProfile::all());
-    profiles.sort_by_key(|profile| *profile != Profile::default().into());
+    let mut profiles = Profile::ALL;
+    profiles.sort_by_key(|profile| *profile != Profile::default());
     let profiles = profiles.iter().map(|profile| json!({ "name": profile.name(), "about": profile.about() }));
     let rules = Rules::list().into_iter().map(|rule| {
         let values: Vec<&str> = rule.values.iter().map(|value| value.name).collect();

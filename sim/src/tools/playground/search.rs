@@ -18,33 +18,32 @@ use std::ops::Range;
 
 /// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`.
 ///
-/// Reports progress through the callback `tell`. The first call gives the Kafka release, the fault profile and any
-/// notices for the user. Each later call gives the result of one scenario.
+/// Reports progress through the callback `report`. The first call gives the Kafka release, the profile and any notices
+/// for the user. Each later call gives the result of one scenario.
 pub fn explore(
     subject: &Subject,
     profile: &str,
     seeds: Range<u64>,
-    tell: Tell<'_>,
+    report: Tell<'_>,
 ) -> Result<Value, Problem> {
     let era = first_era(&subject.validated()?).release;
     let question = Question::read(&era.to_string(), &subject.overrides()?, profile, &[])?;
-    let cluster =
-        Own::of_for(parse(subject.source())?, &subject.name, &question.era, question.any_profile())?;
+    let cluster = Own::of(parse(subject.source())?, &subject.name, &question.era, question.profile)?;
     let question = question.on(BaseCluster { cluster: Some(cluster), set: subject.given()? })?;
-    let (era, profile, notes) = (&question.era, question.any_profile(), question.notes());
-    if !tell(&json!({ "era": era.to_string(), "profile": profile.name(), "notes": notes })) {
+    let (era, profile, notes) = (&question.era, question.profile, question.notes());
+    if !report(&json!({ "era": era.to_string(), "profile": profile.name(), "notes": notes })) {
         return Ok(Value::Null);
     }
     for seed in seeds {
         let outcome = question.attributed_trial(seed);
-        let mut told = json!({ "seed": seed, "events": outcome.events, "fails_by": outcome.fails_by });
+        let mut message = json!({ "seed": seed, "events": outcome.events, "fails_by": outcome.fails_by });
         if let (Some(failure), Some(data)) = (&outcome.failure, failing_json(&outcome)) {
-            told = data;
-            told["why"] = failure.attribution.as_ref().map(ToString::to_string).into();
-            told["in_words"] = failing(&outcome).into();
-            told["scenario"] = write(&titled(&outcome, failure)).into();
+            message = data;
+            message["why"] = failure.attribution.as_ref().map(ToString::to_string).into();
+            message["in_words"] = failing(&outcome).into();
+            message["scenario"] = write(&titled(&outcome, failure)).into();
         }
-        if !tell(&told) {
+        if !report(&message) {
             break;
         }
     }
@@ -52,19 +51,19 @@ pub fn explore(
 }
 
 /// Reduces a failing scenario to the smallest one that fails in the same way and for the same reason, like `trial
-/// shrink`. Reports progress through the callback `tell`.
-pub fn shrunk(subject: &Subject, tell: Tell<'_>) -> Result<Value, Problem> {
-    let ready = subject.validated()?;
-    let mut case = Case::of(ready.scenario(), first_era(&ready), subject.seed_for(&ready)?);
+/// shrink`. Reports progress through the callback `report`.
+pub fn shrunk(subject: &Subject, report: Tell<'_>) -> Result<Value, Problem> {
+    let validated = subject.validated()?;
+    let mut case = Case::of(validated.scenario(), first_era(&validated), subject.seed_for(&validated)?);
     case.rules = subject.overrides()?;
     let mut go_on = |progress: &crate::search::shrink::Progress| {
-        tell(&json!({ "pass": progress.pass, "tries": progress.tries, "steps": progress.steps }))
+        report(&json!({ "pass": progress.pass, "tries": progress.tries, "steps": progress.steps }))
     };
     let order = Order { case, failure: None, most_tries: u64::MAX, go_on: &mut go_on };
     let found = shrink(order, &Alone)?;
     Ok(json!({
         "scenario": write(&found.scenario),
-        "in_words": found.in_words(crate::search::shrink::executed_steps(ready.scenario())),
+        "in_words": found.in_words(crate::search::shrink::executed_steps(validated.scenario())),
         "tries": found.tries,
         "cut_short": found.cut_short,
     }))

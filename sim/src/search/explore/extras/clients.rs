@@ -1,7 +1,7 @@
 //! Optional features of generated scenarios that exercise producers and consumers: less common settings, fetching from
 //! followers, and closing a producer and resending its records.
 
-use super::{Plan, require};
+use super::{Draft, require};
 use crate::scenarios::names::ClientKind;
 use crate::scenarios::step::{Step, Workload};
 use crate::scenarios::words::{Destination, Many, Role, Span};
@@ -10,7 +10,7 @@ use crate::search::explore::settings::{millis, set};
 use kafka::config::{ConfigKind, default_of, has_an_effect};
 
 /// Less common client settings to randomize, each with the values to choose from. No value makes a client wait longer
-/// than the recovery period at the end of a test run.
+/// than the recovery period at the end of a trial.
 const SETTINGS: [(&str, &[&str]); 18] = [
     ("retry.backoff.ms", &["20", "500"]),
     ("retry.backoff.max.ms", &["100", "2000"]),
@@ -34,7 +34,7 @@ const SETTINGS: [(&str, &[&str]); 18] = [
 
 /// Gives every client random values for about a third of the [`SETTINGS`] that exist for its client type and release.
 /// Consumer group members may also get a `client.id`.
-pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn vary_settings(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     for (index, (client, spec)) in plan.cluster.clients.0.iter_mut().enumerate() {
         let kind = match ClientKind::of(client) {
             Some(ClientKind::Producer) => ConfigKind::Producer,
@@ -66,7 +66,7 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
 }
 
 /// Puts the brokers in two racks, and makes consumers fetch from a replica in their own rack (KIP-392).
-pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn fetch_from_followers(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const RACKS: [&str; 2] = ["east", "west"];
     const SELECTOR: &str = "replica.selector.class";
     default_of(ConfigKind::Broker, plan.era, SELECTOR)?;
@@ -84,7 +84,7 @@ pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
 
 /// Closes or kills a producer that is sending records at a steady rate, and restarts it. The application then resends
 /// the records that were not acknowledged.
-pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn close_and_resend(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let mut names: Vec<String> = plan.shape.producers.iter().map(|(name, _)| name.clone()).collect();
     names.retain(|name| !plan.shape.transactional.contains(name));
     require(!names.is_empty())?;
@@ -110,7 +110,7 @@ pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
 
 /// Makes the non-transactional producers with `acks=all` idempotent, and starts their sequence numbers near the
 /// maximum. The sequence numbers then wrap around after a few records.
-pub(super) fn start_near_last_sequence(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn start_near_last_sequence(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const FIRST_SEQUENCE: &str = "trial.first.sequence";
     default_of(ConfigKind::Producer, plan.era, FIRST_SEQUENCE)?;
     let mut producers = plan.shape.producers.clone();

@@ -1,7 +1,7 @@
 //! Optional features of generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
 //! voter changes, controlled shutdown of controllers, and clock skew.
 
-use super::{Plan, broker_role, require};
+use super::{Draft, broker_role, require};
 use crate::scenarios::step::{ChangeVoter, Fault, SetBroker, SetFeature, SkewClock, Step, WayWord};
 use crate::scenarios::words::{Role, Setting, Table};
 use crate::search::explore::controllers;
@@ -12,7 +12,7 @@ use kafka::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
 use kafka::metadata::version::MetadataVersion;
 
 /// Adds operator commands that set a dynamic config on one broker or on all brokers, and later remove it.
-pub(super) fn set_broker(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn set_broker(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_quorum())?;
     let (of, replicas) = plan.partition(draw, 3);
     let broker = draw.one_in(4, 2).then(|| broker_role(draw.of(5, &replicas)));
@@ -35,7 +35,7 @@ pub(super) fn set_broker(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<(
 
 /// Starts the cluster with one feature (such as `metadata.version`) one level below the default of the Kafka release.
 /// An operator later upgrades that feature.
-pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn upgrade_feature(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_quorum())?;
     let modelled = [MetadataVersion::FEATURE_NAME, ELR_FEATURE, "transaction.version"];
     let supported = features::supported_by(plan.era.release);
@@ -52,7 +52,7 @@ pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
 }
 
 /// Adds operator commands that remove a voter from a dynamic KRaft quorum (KIP-853) and then add it back.
-pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn replace_voter(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let names = controllers::names(&plan.cluster);
     let is_dynamic = features::allows(&features::supported_by(plan.era.release), KRAFT_FEATURE, 1);
     // Do not remove a voter from the dynamic KRaft quorum if the scenario also wipes a disk. A controller with a wiped
@@ -69,7 +69,7 @@ pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
 }
 
 /// Shuts down a KRaft controller, often the active one, and restarts it.
-pub(super) fn shut_down_controller(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn shut_down_controller(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_quorum())?;
     let names = controllers::names(&plan.cluster);
     let controller = if draw.one_in(3, 2) { Role::Controller } else { Role::Node(draw.of(4, &names)) };
@@ -86,7 +86,7 @@ pub(super) fn shut_down_controller(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
 }
 
 /// Makes the wall clock of a broker run too fast or too slow, until a simulated NTP sync corrects it.
-pub(super) fn skew_clock(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn skew_clock(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile.kinds().iter().any(|(kind, _)| *kind == FaultKind::StepClock))?;
     let node = broker_role(draw.of(4, &plan.partition(draw, 3).1));
     let parts_per_million = draw.of(5, &[-500_000, -50_000, 50_000, 500_000]);

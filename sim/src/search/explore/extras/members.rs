@@ -1,7 +1,7 @@
 //! Optional features of generated scenarios that have a consumer group: worker threads, static members, pattern
 //! subscriptions, `pause`, `seek`, `close`, and custom assignors.
 
-use super::{Plan, has_leader, require, when};
+use super::{Draft, has_leader, require, when};
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::own_assignor::OwnAssignor;
@@ -14,7 +14,7 @@ use kafka::config::{ConfigKind, default_of};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-impl Plan<'_> {
+impl Draft<'_> {
     /// Chooses a random member of the consumer group. Returns the member's name and its subscribed topics, or `None` if
     /// the scenario has no consumer group. Uses the random value at index 3 of `draw`.
     fn member(&self, draw: Draw) -> Option<(String, Many<String>)> {
@@ -24,7 +24,7 @@ impl Plan<'_> {
 
 /// Makes group members process records in worker threads and commit manually afterwards. Auto-commit is not used,
 /// because it would commit records that are not processed yet.
-pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn use_threads(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     plan.member(draw)?;
     for (name, _) in plan.shape.members.clone() {
         let spec = plan.client(&name);
@@ -40,7 +40,7 @@ pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<
 
 /// Starts a new consumer with the `group.instance.id` of an existing group member. That member is either still running
 /// or has just been stopped.
-pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn replace_static_member(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const INSTANCE: &str = "group.instance.id";
     const NEW: &str = "consumer-7";
     default_of(ConfigKind::Consumer, plan.era, INSTANCE)?;
@@ -65,7 +65,7 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
     plan.at(at + millis(draw.of(6, &[1, 500, 3_000])), Step::Subscribe(subscribe));
     // The old and the new consumer have the same `group.instance.id`, so one of them is fenced and cannot recover. Kill
-    // both. The recovery phase at the end of the test run restarts only the old one.
+    // both. The recovery phase at the end of the trial restarts only the old one.
     let end = plan.last_moment() + millis(6_000);
     for name in [NEW.to_owned(), old] {
         plan.at(end, Step::Kill(Role::Node(name)));
@@ -75,7 +75,7 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
 
 /// Makes a consumer group member subscribe to a topic pattern. Then creates a new topic that matches the pattern, and
 /// produces records to that topic.
-pub(super) fn subscribe_to_pattern(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn subscribe_to_pattern(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let (name, _) = plan.member(draw)?;
     let (of, _) = plan.partition(draw, 4);
     let (topic, spec) = (format!("{}2", of.topic), plan.cluster.topics.get(of.topic.name())?.clone());
@@ -91,7 +91,7 @@ pub(super) fn subscribe_to_pattern(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
 
 /// Makes a consumer group member do one of three things: pause and resume all its partitions, seek in one partition, or
 /// close and then subscribe again.
-pub(super) fn pause_seek_and_close(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn pause_seek_and_close(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let (name, topics) = plan.member(draw)?;
     let by = Many(vec![name.clone()]);
     let at = plan.moment(draw);
@@ -117,7 +117,7 @@ pub(super) fn pause_seek_and_close(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
 }
 
 /// Adds a second consumer group with two members. Its custom assignor gives each partition to a fixed member.
-pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn use_own_assignor(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const NAMES: [&str; 2] = ["consumer-10", "consumer-11"];
     let (model, topics) = plan.shape.members.last()?.clone();
     require(plan.shape.partitions.len() >= NAMES.len())?;
@@ -140,7 +140,7 @@ pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
         // At the end of the scenario, make this consumer subscribe again, in case an exception from `poll` has stopped
         // it. The members of the first consumer group do the same.
         let by = Many(vec![name.to_owned()]);
-        plan.settle.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
+        plan.cleanup.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
     }
     let (at, node) = (plan.moment(draw), Role::Node(draw.of(12, &NAMES).to_owned()));
     plan.at(at, Step::Kill(node.clone()));

@@ -14,26 +14,24 @@ mod topics;
 mod transactions;
 
 use super::draw::{Draw, Draws};
+use super::extensions::Draft;
 use super::heal::any as any_step;
-use super::profile::Profile;
-use super::quorum::has_quorum;
-use super::settings::{Shape, broker, millis};
-use super::workload::{Planned, produce};
-use crate::scenarios::cluster::{ClientSpec, Cluster};
+use super::settings::{broker, millis};
+use super::workload::produce;
+use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::condition::{Condition, LeaderIs};
 use crate::scenarios::step::{Produce, Step, When};
 use crate::scenarios::words::{Destination, Partition, Role, Span};
-use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// A function that adds one optional feature, such as a topic deletion, to a generated scenario. Returns `None`, and
-/// changes nothing, if the Kafka release, the fault profile or the cluster does not allow the feature.
-type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
+/// A function that adds one extra to a generated scenario. Returns `None`, and changes nothing, if the Kafka release,
+/// the profile or the cluster does not allow the feature.
+type Extra = fn(&mut Draft<'_>, &Draws, Draw) -> Option<()>;
 
-/// All optional features that can be added to a generated scenario. Each feature's random values are derived from its
-/// index in this list, so reordering the list changes the generated scenarios.
+/// All extras that can be added to a generated scenario. Each extra's random values are derived from its index in this
+/// list, so reordering the list changes the generated scenarios.
 const EXTRAS: [Extra; 22] = [
     topics::delete_and_recreate,
     topics::add_partitions,
@@ -59,49 +57,27 @@ const EXTRAS: [Extra; 22] = [
     clients::start_near_last_sequence,
 ];
 
-/// The timeout of the conditional (`when`) steps that optional features, such as a topic deletion, add to a generated
-/// scenario.
+/// The timeout of the conditional (`when`) steps that extras add to a plan.
 const WAIT: Micros = Micros::from_millis(3_000);
 
-/// A generated scenario that already has its faults and workload, and to which optional features ([`Extra`]) can still
-/// be added.
-pub(super) struct Plan<'a> {
-    pub era: &'a Era,
-    pub profile: Profile,
-    pub cluster: Cluster,
-    pub shape: Shape,
-    /// The length of the part of the generated scenario during which faults may start.
-    pub window: Micros,
-    /// The points in simulated time around which most faults of the generated scenario are scheduled.
-    pub moments: Vec<Micros>,
-    /// The steps of the scenario that have been generated so far, each with the simulated time at which it runs.
-    pub planned: Vec<Planned>,
-    /// The earliest time at which the final phase of the generated scenario, which heals the faults, may start.
-    pub ends_at: Micros,
-    /// The cleanup steps of the optional scenario features ([`Extra`]). They run at the end, when the faults are
-    /// healed.
-    pub settle: Vec<Step>,
-}
-
-impl Plan<'_> {
-    /// With probability 1/3, adds optional features ([`Extra`]), such as a topic deletion, to the scenario that is
-    /// being generated.
-    pub(super) fn add_extras(&mut self, draws: &Draws) {
-        let draw = draws.of_extra(0, 0);
-        if !draw.one_in(0, 3) {
-            return;
-        }
-        let numbered: Vec<(u16, Extra)> = (1..).zip(EXTRAS).collect();
-        let mut missing = draw.between(1, 1, 3);
-        for (number, extra) in draws.of_extra(0, 1).shuffled(0, &numbered) {
-            if missing > 0 && extra(self, draws, draws.of_extra(number, 0)).is_some() {
-                missing -= 1;
-            }
+/// Adds one to three extras to one plan in three.
+pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
+    let draw = draws.of_extra(0, 0);
+    if !draw.one_in(0, 3) {
+        return;
+    }
+    let numbered: Vec<(u16, Extra)> = (1..).zip(EXTRAS).collect();
+    let mut missing = draw.between(1, 1, 3);
+    for (number, extra) in draws.of_extra(0, 1).shuffled(0, &numbered) {
+        if missing > 0 && extra(plan, draws, draws.of_extra(number, 0)).is_some() {
+            missing -= 1;
         }
     }
+}
 
-    /// Chooses the start time of an optional feature of a generated scenario, such as a topic deletion. The time is
-    /// usually close to the scenario's faults. Uses the random values at indexes 0 to 2 of `draw`.
+impl Draft<'_> {
+    /// Chooses the start time of an extra. The time is usually close to the scenario's faults. Uses the random values
+    /// at indexes 0 to 2 of `draw`.
     fn moment(&self, draw: Draw) -> Micros {
         match draw.in_ten(0, 7) {
             true => {
@@ -152,10 +128,6 @@ impl Plan<'_> {
             .find(|(known, _)| known == name)
             .expect("the generated scenario has a client with this name")
             .1
-    }
-
-    fn has_quorum(&self) -> bool {
-        has_quorum(&self.cluster, self.era)
     }
 
     /// Returns whether the simulated Kafka release supports the given version of a protocol API, or a newer one.

@@ -1,6 +1,6 @@
 //! Optional features of generated scenarios in which an operator changes topics and partitions while clients use them.
 
-use super::{Plan, broker_role, has_leader, require, when};
+use super::{Draft, broker_role, has_leader, require, when};
 use crate::scenarios::condition::Condition;
 use crate::scenarios::step::{AddPartitions, CreateTopic, DeleteTopic, Step};
 use crate::scenarios::words::{Many, Partition, Table};
@@ -12,7 +12,7 @@ use kafka::time::Micros;
 
 /// Deletes a topic that the workload writes to. In most generated scenarios the topic is created again, at once or
 /// later, and gets new records.
-pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn delete_and_recreate(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     // Do not delete a topic in a scenario that has a consume-transform-produce application. The application cannot make
     // progress without its output topic.
     require(!plan.has_step(|step| matches!(step, Step::Transform(_))))?;
@@ -20,7 +20,7 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     let topic = of.topic.to_string();
     let mut spec = plan.cluster.topics.get(&topic)?.clone();
     // Lower the producers' `max.block.ms`, because each `send()` to the deleted topic blocks for that long. The default
-    // of one minute is longer than the test run.
+    // of one minute is longer than the trial.
     for (name, _) in plan.shape.producers.clone() {
         let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
         plan.client(&name).settings.replace("max.block.ms", longest);
@@ -40,7 +40,7 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
 }
 
 /// Adds a partition to a topic, and produces records to the new partition.
-pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn add_partitions(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     // Do not add a partition if a consumer in the scenario has a custom assignor. That assignor's assignment is fixed,
     // so it would not give the new partition to any group member.
     require(plan.cluster.clients.0.iter().all(|(_, spec)| spec.assignor.is_none()))?;
@@ -56,7 +56,7 @@ pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opti
 }
 
 /// Reassigns a partition so that another broker gets a replica, and cancels the reassignment at once or a moment later.
-pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn cancel_reassignment(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::AlterPartitionReassignments, 0))?;
     let (of, replicas) = plan.partition(draw, 3);
     let others: Vec<i32> = (0..plan.shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
@@ -78,7 +78,7 @@ pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
 
 /// Kills one replica and keeps it down until it has left the ISR. Then restarts that replica and kills all other
 /// replicas. An operator then triggers an unclean leader election.
-pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn elect_unclean(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::ElectLeaders, 1))?;
     let (of, replicas) = plan.partition(draw, 3);
     let replicas = draw.shuffled(4, &replicas);

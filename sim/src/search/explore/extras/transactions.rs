@@ -1,7 +1,7 @@
 //! Optional features of generated scenarios that have transactions: slow work inside a transaction, the tool
 //! `kafka-transactions.sh`, and exhausted producer epochs.
 
-use super::{Plan, require};
+use super::{Draft, require};
 use crate::scenarios::cluster::{ClientSpec, TopicSpec};
 use crate::scenarios::condition::TransactionStateWord;
 use crate::scenarios::step::{Process, Produce, Step};
@@ -15,7 +15,7 @@ use kafka::messages::ApiKey;
 
 /// Makes a consume-transform-produce application (`transform` step) process each record slowly. The longest processing
 /// times exceed the application's `transaction.timeout.ms` and `max.poll.interval.ms`.
-pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn slow_transform(plan: &mut Draft<'_>, draws: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
     require(!plan.has_step(|step| matches!(step, Step::DeleteTopic(_))))?;
     if plan.cluster.clients.get(INSTANCES[0].0).is_none() {
@@ -27,13 +27,13 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
         spec.threads = draw.one_in(5, 3).then_some(2);
         spec.pauses = spec.threads.map(|_| draw.one_in(6, 2));
         let by = Many(vec![consumer.to_owned()]);
-        plan.settle.push(Step::Process(Process { by, each: Some(Span(millis(1))), commits: None }));
+        plan.cleanup.push(Step::Process(Process { by, each: Some(Span(millis(1))), commits: None }));
     }
     Some(())
 }
 
 /// Adds operator commands that list transactions, describe one transaction, and describe a partition's producers.
-pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn use_tools(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
     // A `ListTransactions` step requires an expected response. The generated producers use the transactional id `a`, so
@@ -50,7 +50,7 @@ pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()
 /// Kills a producer during a transaction. An operator then aborts that transaction before it times out. The killed
 /// producer writes to a topic of its own, so that the operator cannot abort part of another producer's transaction.
 /// Such an abort would break atomicity if the other producer later commits.
-pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn abort_abandoned(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const PRODUCER: &str = "producer-7";
     const TOPIC: &str = "abandoned";
     require(plan.profile == Profile::Transactions && plan.has_api(ApiKey::ListTransactions, 0))?;
@@ -83,7 +83,7 @@ pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
 
 /// Starts producer epochs close to their maximum value. A few transactions or producer restarts then exhaust the epoch,
 /// and the producer gets a new producer id.
-pub(super) fn start_near_last_epoch(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+pub(super) fn start_near_last_epoch(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty())?;
     set(&mut plan.cluster.settings, "trial.first.producer.epoch", draw.between(3, 32_760, 32_766));
     Some(())

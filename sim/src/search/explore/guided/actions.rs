@@ -14,7 +14,7 @@ use crate::scenarios::step::{
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use crate::search::explore::budget::{Budget, collect_damaged};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::faults::{About, Drawing, PATIENCE};
+use crate::search::explore::faults::{About, FaultBuilder, PATIENCE};
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{broker, millis};
 use crate::search::explore::workload::Planned;
@@ -201,7 +201,8 @@ impl Run<'_> {
         Role::Node(self.world().nodes.name(node).to_owned())
     }
 
-    /// Moves the leadership of the root's partition or of a coordinator, without waiting for a session timeout.
+    /// Forces a leader election at once, by fencing or killing the leader or by a preferred election. The partition is
+    /// the one that most actions of this run target, or one of `__consumer_offsets` or `__transaction_state`.
     fn move_leader(&mut self, draw: Draw) -> Steps {
         let (root, world) = (self.root, self.world());
         let internal: Vec<TopicPartition> =
@@ -326,14 +327,14 @@ impl Run<'_> {
     fn fault(&mut self, draw: Draw, partition: usize) -> Steps {
         let (root, kind) = (self.root, draw.weighed(0, &self.root.faults));
         let about = About { focus: Some(partition), victim: None };
-        let mut drawing = Drawing::new(&root.shape, draw, self.new_name(), about);
-        drawing.make(kind, &mut self.budget());
-        (!drawing.planned.is_empty() && self.injects(kind)).then_some(drawing.planned)
+        let mut builder = FaultBuilder::new(&root.shape, draw, self.new_name(), about);
+        builder.make(kind, &mut self.budget());
+        (!builder.planned.is_empty() && self.injects(kind)).then_some(builder.planned)
     }
 
     fn controller_fault(&mut self, draw: Draw) -> Steps {
         let (root, kind) = (self.root, draw.weighed(0, &self.root.controller_faults));
-        let names = controllers::names(&root.ready.scenario().cluster);
+        let names = controllers::names(&root.validated.scenario().cluster);
         // This also counts a controller that has only lost power, which errs on the side of fewer wiped disks.
         let mut wiped = self.damaged().into_iter().filter(|name| names.contains(name)).collect();
         let steps = controllers::fault(kind, draw, self.new_name(), (&names, &root.shape), &mut wiped);

@@ -45,7 +45,8 @@ impl Run<'_> {
             }
             _ => step.value = Some(RecordValue::Text(value)),
         }
-        let (cluster, of) = (&self.root.ready.scenario().cluster, self.root.shape.partitions[partition].0);
+        let (cluster, of) =
+            (&self.root.validated.scenario().cluster, self.root.shape.partitions[partition].0);
         let spec = cluster.topics.get(of.topic.name());
         if spec.is_some_and(|spec| log::is_compacted(cluster, spec)) && draw.one_in(21, 2) {
             step.key = Some(draw.of(22, &BINARY_KEYS).to_owned());

@@ -11,7 +11,7 @@ use crate::scenarios::file::Scenario;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Span;
 use crate::search::explore::draw::Draws;
-use crate::search::explore::plan::Drawn;
+use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{Outcome, Question};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub(super) struct Trial {
 /// A failure whose cause has not been searched for.
 pub(super) struct Candidate {
     /// A scenario that repeats the failure from the start.
-    pub drawn: Drawn,
+    pub generated: GeneratedPlan,
     /// A hash of the violated property and the state of the affected partition. Failures with the same signature
     /// usually have the same cause.
     pub signature: u64,
@@ -81,7 +81,7 @@ impl Batch {
         let first = self.numbers[0];
         match &self.start {
             Some(start) => start.plan.seed,
-            None if question.ground.cluster.is_some() => first,
+            None if question.base.cluster.is_some() => first,
             None if Part::Selection.draw(&Draws::new(first), 2).one_in(0, 2) => first,
             None => {
                 let seeds = self.numbers.iter().copied().filter(|seed| !Root::keeps_script(question, *seed));
@@ -142,30 +142,33 @@ impl Batch {
             let violation = result.violations.iter().find(|violation| violation.property == *property);
             let state = violation.map_or(0, |violation| run.observer.partition_state(violation.partition));
             let signature = combine(&[xxhash_rust::xxh3::xxh3_64(property.as_bytes()), state]);
-            Candidate { drawn: failing_scenario(&run), signature, events: result.events }
+            Candidate { generated: failing_scenario(&run), signature, events: result.events }
         });
         Trial { outcome, plan, states, failure }
     }
 }
 
 /// Returns a scenario that repeats a failing run.
-fn failing_scenario(run: &Run<'_>) -> Drawn {
-    let root = run.root.ready.scenario();
+fn failing_scenario(run: &Run<'_>) -> GeneratedPlan {
+    let root = run.root.validated.scenario();
     let mut scenario = Scenario { steps: run.scenario_steps(), ..root.clone() };
     if run.has_failed() {
         scenario.steps.push(Step::RunFor(Span(AFTER_VIOLATION)));
         scenario.in_force.clear();
     }
-    Drawn { settles_at: scenario.steps.len(), scenario, kinds: run.faults.clone() }
+    GeneratedPlan { heals_at: scenario.steps.len(), scenario, kinds: run.faults.clone() }
 }
 
 /// Returns the trial of a cluster that does not come up.
 fn failed_boot(question: &Question, root: &Root, number: u64) -> Trial {
-    let scenario = root.ready.scenario().clone();
-    let drawn = Drawn { scenario, kinds: Default::default(), settles_at: 0 };
-    let outcome =
-        Outcome { seed: number, failure: None, ..question.run_plan(&drawn, &root.ready, root.seed, None).0 };
-    let failure = outcome.fails().then_some(Candidate { drawn, signature: 0, events: outcome.events });
+    let scenario = root.validated.scenario().clone();
+    let generated = GeneratedPlan { scenario, kinds: Default::default(), heals_at: 0 };
+    let outcome = Outcome {
+        seed: number,
+        failure: None,
+        ..question.run_plan(&generated, &root.validated, root.seed, None).0
+    };
+    let failure = outcome.fails().then_some(Candidate { generated, signature: 0, events: outcome.events });
     let plan = Arc::new(Plan { seed: root.seed, steps: Vec::new(), names: 0 });
     Trial { outcome, plan, states: BTreeMap::new(), failure }
 }

@@ -13,8 +13,12 @@
 //!    Other batches start a new cluster.
 //! 5. [`triage`] decides which failures are worth finding the cause of.
 //!
-//! [`search`] runs batches in rounds, and [`store`] saves the corpus between searches. Nothing here refers to a rule,
-//! a ticket or a known bug. Only [`triage`] uses the causes that the search itself has established.
+//! [`search`] runs batches in rounds, and [`store`] saves the corpus between searches. Only [`triage`] uses the causes
+//! that the search has established.
+//!
+//! No decision depends on a rule. Some actions and settings were, however, chosen to reach bugs of the catalogue: the
+//! binary keys in [`applications`] are the two marker keys of KAFKA-14055, its `seekToEnd` calls expose KIP-207, and
+//! the aged group in [`root`] prepares KIP-211. Finding those bugs is no evidence that the search finds unknown ones.
 
 mod actions;
 mod applications;

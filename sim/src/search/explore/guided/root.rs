@@ -9,12 +9,12 @@ use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Jump, Setting};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::plan::{self, Drawn, Generation};
-use crate::search::explore::profile::{AnyProfile, FaultKind, Profile};
-use crate::search::explore::settings::{Shape, cluster_for, millis};
+use crate::search::explore::plan::{self, GeneratedPlan};
+use crate::search::explore::profile::{FaultKind, Profile};
+use crate::search::explore::settings::{self, Shape, millis};
 use crate::search::explore::trial::Question;
 use crate::search::explore::workload::{Planned, produce};
-use crate::search::explore::{controllers, load, log, quorum};
+use crate::search::explore::{controllers, log, quorum};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -29,13 +29,14 @@ const RESET: &str = "auto.offset.reset";
 pub(super) struct Root {
     pub seed: u64,
     /// The scenario that the run starts from. Its steps are not executed.
-    pub ready: ValidScenario,
+    pub validated: ValidScenario,
     pub shape: Shape,
     /// The steps that run after start-up and before the first action, each with its time from the end of start-up.
     pub warm_up: Vec<Planned>,
     /// The steps of the blind plan that the run executes, each with its time from the end of start-up.
     pub script: Vec<Planned>,
-    /// The time, from the end of start-up, by which no step of `script` is waiting any more.
+    /// The duration of the blind plan up to its final phase. It includes the time for which a `when` step of `script`
+    /// may wait for its condition.
     pub script_length: Micros,
     /// The kinds of fault in `script`.
     pub script_faults: BTreeSet<FaultKind>,
@@ -60,20 +61,19 @@ pub(super) struct Root {
 impl Root {
     /// Generates the root of a seed.
     pub fn of(question: &Question, seed: u64) -> Root {
-        let (Question { era, ground, .. }, profile) = (question, question.any_profile());
-        let (drawn, mut shape) =
-            plan::draw_as(ground, era, &question.overrides(), profile, Generation::NEWEST, seed);
-        let Drawn { mut scenario, kinds: mut script_faults, settles_at } = drawn;
+        let Question { ref era, ref base, profile, .. } = *question;
+        let (generated, mut shape) = plan::generate(question, seed);
+        let GeneratedPlan { mut scenario, kinds: mut script_faults, heals_at } = generated;
         let draws = Draws::new(seed);
         let draw = Part::Root.draw(&draws, 0);
-        let may_exceed_guarantee = profile.base().beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
+        let may_exceed_guarantee = profile.beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
         let keeps_script = Root::keeps_script(question, seed);
         let mut warm_up = Vec::new();
-        let (script, script_length) = timed(&scenario.steps[..if keeps_script { settles_at } else { 0 }]);
-        let mut ending = scenario.steps[settles_at..].to_vec();
+        let (script, script_length) = timed(&scenario.steps[..if keeps_script { heals_at } else { 0 }]);
+        let mut ending = scenario.steps[heals_at..].to_vec();
         if !keeps_script {
             script_faults.clear();
-            if ground.is_drawn() {
+            if base.is_generated() {
                 let (draw, cluster) = (Part::Root.draw(&draws, 1), &mut scenario.cluster);
                 vary(draw, question, cluster, &mut shape, may_exceed_guarantee);
                 if draw.one_in(13, 3) {
@@ -82,21 +82,14 @@ impl Root {
                 if quorum::has_quorum(cluster, era) && draw.in_ten(1, 6) {
                     // Use one KRaft controller, because most events of an idle cluster are between controllers.
                     // Replace the cleanup steps of the controllers to match.
-                    let replaced = controllers::settle(cluster, &shape).len();
+                    let replaced = controllers::heal(cluster, &shape).len();
                     cluster.controllers = Some(Controllers::numbered(1));
-                    ending.splice(..replaced, controllers::settle(cluster, &shape));
+                    ending.splice(..replaced, controllers::heal(cluster, &shape));
                 }
             }
             scenario.steps.clone_from(&ending);
         }
         let has_quorum = quorum::has_quorum(&scenario.cluster, era);
-        let mut faults = profile.kinds();
-        // The profiles `log` and `load` generate their own changes of topic settings and of machines.
-        faults.retain(|(kind, _)| match profile {
-            AnyProfile::Basic(_) => true,
-            AnyProfile::Log => *kind != FaultKind::SetTopic,
-            AnyProfile::Load => !load::changes_machine(*kind),
-        });
         let reset = scenario.cluster.clients.get(FIRST_CONSUMER).and_then(|spec| spec.settings.get(RESET));
         Root {
             seed,
@@ -107,13 +100,13 @@ impl Root {
             script_length,
             script_faults,
             ending,
-            faults,
-            controller_faults: if has_quorum { profile.base().controller_kinds() } else { Vec::new() },
+            faults: profile.general_kinds(),
+            controller_faults: if has_quorum { profile.controller_kinds() } else { Vec::new() },
             swarm: Part::Root.draw(&draws, 2),
             may_exceed_guarantee,
-            is_generated: ground.cluster.is_none(),
+            is_generated: base.cluster.is_none(),
             resets_to_earliest: reset.is_some_and(|Setting(reset)| reset == "earliest"),
-            ready: ValidScenario::of(scenario, "root")
+            validated: ValidScenario::of(scenario, "root")
                 .unwrap_or_else(|problem| panic!("the root of seed {seed} must be valid: {problem}")),
         }
     }
@@ -121,8 +114,7 @@ impl Root {
     /// Returns whether all roots need the steps of their blind plans. That is so for the profiles `log` and `load`, and
     /// for the user's own applications.
     pub fn needs_script(question: &Question) -> bool {
-        !matches!(question.any_profile(), AnyProfile::Basic(_))
-            || question.ground.with_applications().is_some()
+        question.profile.needs_own_workload() || question.base.with_applications().is_some()
     }
 
     /// Returns whether the root of a seed runs the workload and the faults of its blind plan.
@@ -134,13 +126,13 @@ impl Root {
 
     /// Returns the number of brokers, replicas and clients of a seed's cluster. The cost of a run grows with it.
     pub fn size(question: &Question, seed: u64) -> usize {
-        let (cluster, shape) = cluster_for(&Draws::new(seed), &question.era, question.any_profile());
+        let (cluster, shape) = settings::cluster(&Draws::new(seed), &question.era, question.profile);
         let replicas: usize = shape.partitions.iter().map(|(_, replicas)| replicas.len()).sum();
         shape.brokers as usize + replicas + cluster.clients.0.len()
     }
 
     pub fn era(&self) -> &Era {
-        &self.ready.eras[0]
+        &self.validated.eras[0]
     }
 
     /// Returns whether the profile allows a kind of fault.
@@ -150,7 +142,7 @@ impl Root {
 
     /// Returns a hash of the generated scenario. A saved run is valid only for a root with the same hash.
     pub fn hash(&self) -> u64 {
-        plan::hash(self.ready.scenario())
+        plan::hash(self.validated.scenario())
     }
 }
 

@@ -86,7 +86,7 @@ pub(super) struct Run<'a> {
 impl<'a> Run<'a> {
     /// Starts the root's cluster, and runs its warm-up. Returns `None` if the cluster does not come up.
     pub fn boot(root: &'a Root, question: &'a Question) -> Option<Run<'a>> {
-        let mut stepper = Stepper::boot(&root.ready, root.seed, PATIENCE)?;
+        let mut stepper = Stepper::boot(&root.validated, root.seed, PATIENCE)?;
         let booted = stepper.world().now();
         for (after, step) in &root.warm_up {
             stepper.wait(booted + *after, &mut |_, _| true);
@@ -213,7 +213,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns whether the run has violated a property that the search looks for, or has reached a limit.
+    /// Returns whether the run has violated a property that the search checks, or has reached a limit.
     pub fn has_failed(&self) -> bool {
         violates(self.question, self.world()) || self.stepper.has_reached_limit()
     }
@@ -222,7 +222,7 @@ impl<'a> Run<'a> {
     pub fn failure_before_end(&self) -> Option<&'static str> {
         let properties = self.world().checks.violations().iter().map(|violation| violation.property);
         let limit = self.stepper.has_reached_limit().then_some(NEVER_ENDS);
-        properties.chain(limit).find(|property| is_looked_for(self.question, property))
+        properties.chain(limit).find(|property| is_checked(self.question, property))
     }
 
     /// Runs the remaining steps of all actions and of the script, which ends the faults.
@@ -233,8 +233,7 @@ impl<'a> Run<'a> {
         let last = self.due.last().map_or(self.now(), |timed| timed.at);
         self.advance(last.max(self.busy_until) + Micros(1000), usize::MAX);
         // An open transaction would excuse a last stable offset that is stuck.
-        let steps =
-            [Step::Release("all".to_owned())].into_iter().chain(transactions::settle(&self.root.shape));
+        let steps = [Step::Release("all".to_owned())].into_iter().chain(transactions::heal(&self.root.shape));
         self.start(steps.map(|step| (Micros::ZERO, step)).collect(), false);
     }
 
@@ -337,11 +336,11 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Returns whether a run has violated a property that the search looks for.
+/// Returns whether a run has violated a property that the search checks.
 fn violates(question: &Question, world: &World) -> bool {
-    world.checks.violations().iter().any(|violation| is_looked_for(question, violation.property))
+    world.checks.violations().iter().any(|violation| is_checked(question, violation.property))
 }
 
-fn is_looked_for(question: &Question, property: &str) -> bool {
+fn is_checked(question: &Question, property: &str) -> bool {
     question.properties.is_empty() || question.properties.iter().any(|name| name == property)
 }

@@ -119,7 +119,7 @@ impl Observer {
 
     /// Takes the signals of one simulation event.
     pub fn on_signals(&mut self, world: &World, signals: &[Signal]) {
-        self.moves.look(world);
+        self.moves.observe(world);
         self.has_seen_all_replicas = false;
         let mut latest_event = 0;
         for signal in signals {
@@ -198,7 +198,7 @@ impl Observer {
         if area == Area::Control && !matches!(note, Note::ZooKeeper(_)) && !self.has_seen_all_replicas {
             self.has_seen_all_replicas = true;
             // The controller's decisions and a broker's start change how replicas relate to the metadata.
-            world.checks.history.partitions().for_each(|partition| self.look_at_replicas(world, partition));
+            world.checks.history.partitions().for_each(|partition| self.observe_replicas(world, partition));
         }
         event
     }
@@ -206,11 +206,11 @@ impl Observer {
     fn on_replica_event(&mut self, world: &World, node: NodeId, partition: TopicPartition, event: u64) {
         let before = self.replicas.get(&(partition, node)).copied().unwrap_or_default();
         self.reach(world, Area::Replica, node, &[4, event, before.main]);
-        self.look_at_replicas(world, partition);
+        self.observe_replicas(world, partition);
     }
 
     /// Updates the abstract states of a partition's replicas.
-    fn look_at_replicas(&mut self, world: &World, partition: TopicPartition) {
+    fn observe_replicas(&mut self, world: &World, partition: TopicPartition) {
         let Some(log) = world.checks.history.get(partition) else { return };
         let states: Vec<_> = log.replicas.iter().map(|seen| replicas::state(world, log, seen)).collect();
         for (index, (seen, state)) in log.replicas.iter().zip(&states).enumerate() {

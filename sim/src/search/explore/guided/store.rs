@@ -62,7 +62,7 @@ struct Saved {
     build: String,
     /// The options that the runs depend on.
     search: Search,
-    /// The number of the first trial that the search has not run.
+    /// The number of the first trial that the search has not run. `u64::MAX` means that no number is left.
     next_trial: u64,
     /// Each state, with the numbers of trials that reached it and that continued from it.
     counts: Vec<(u64, u32, u32)>,
@@ -120,7 +120,7 @@ impl Store {
     /// because this build generates other clusters from their seeds.
     ///
     /// # Errors
-    /// If a file cannot be read, is damaged, or belongs to a search with other options.
+    /// If a file cannot be read, is damaged, belongs to a search with other options, or has no trial number left.
     pub fn restore(&self, search: &mut GuidedSearch<'_>) -> Result<usize, Problem> {
         let cannot = |error| Problem::new(format!("{} cannot be read: {error}", self.directory.display()));
         let entries = std::fs::read_dir(&self.directory).map_err(cannot)?;
@@ -178,7 +178,7 @@ impl Store {
 
 /// Returns the options that the runs of a corpus depend on.
 fn options(question: &Question) -> Search {
-    Search::of(&Question { properties: Vec::new(), ..question.clone() }, 0, None, None, 1)
+    Search::new(&Question { properties: Vec::new(), ..question.clone() }, 0, None, None, 1)
 }
 
 fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {
@@ -198,6 +198,10 @@ fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {
     let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
     let saved = content.and_then(|content| Saved::deserialize(content).ok()).ok_or_else(damaged)?;
     match options(question).difference(&saved.search) {
+        None if saved.next_trial == u64::MAX => Err(Problem::new(format!(
+            "{name} cannot be continued: its search has reached the largest trial number"
+        ))
+        .help("use a new `--corpus` directory, and a lower `--seed`")),
         None => Ok(saved),
         Some((own, other)) => Err(Problem::new(format!(
             "{name} is the corpus of a different search: it has {other}, but this search has {own}"

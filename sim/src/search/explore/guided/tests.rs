@@ -14,7 +14,7 @@ use crate::scenarios::validate::validate;
 use crate::scenarios::write::write;
 use crate::search::explore::draw::Draws;
 use crate::search::explore::parts::Part;
-use crate::search::explore::profile::AnyProfile;
+use crate::search::explore::profile::Profile;
 use crate::search::explore::trial::{BUDGET, Question};
 use crate::search::why::executor::Alone;
 use kafka::ids::NodeId;
@@ -24,18 +24,18 @@ use std::sync::Arc;
 
 /// Returns a question for each profile in an old, a middle and the newest release, where the profile exists.
 fn questions() -> impl Iterator<Item = Question> {
-    let of_profile = |profile: AnyProfile| {
+    let of_profile = |profile: Profile| {
         ["0.10.2", "2.8", "4.4"]
             .into_iter()
             .filter_map(move |era| Question::read(era, &[], profile.name(), &[]).ok())
     };
-    AnyProfile::all().flat_map(of_profile)
+    Profile::ALL.into_iter().flat_map(of_profile)
 }
 
 #[test]
 fn the_file_of_a_continued_run_repeats_that_run_exactly() {
     for (seed, question) in (1..).zip(questions()) {
-        let case = format!("{} {} {seed}", question.era, question.any_profile());
+        let case = format!("{} {} {seed}", question.era, question.profile);
         let root = Root::of(&question, seed);
         let start = Run::boot(&root, &question).expect("the cluster starts");
         let mut first = start.clone();
@@ -59,11 +59,11 @@ fn the_file_of_a_continued_run_repeats_that_run_exactly() {
         third.branch(moment.at, super::Part::Trial.draw(&Draws::new(seed), 0));
         (0..4).for_each(|ordinal| third.act(&Draws::new(seed + 1_000), ordinal));
         third.end_faults();
-        let text = write(&Scenario { steps: third.scenario_steps(), ..root.ready.scenario().clone() });
-        let ready = parse(Source::of(&case, &text)).and_then(|parsed| validate(parsed, None, &[]));
-        let ready = ready.unwrap_or_else(|problem| panic!("{problem}"));
-        assert_eq!(ready.unused, Vec::<String>::new(), "{case}");
-        let (result, _) = realise(&ready, &ready.eras[0], seed, false, BUDGET, None);
+        let text = write(&Scenario { steps: third.scenario_steps(), ..root.validated.scenario().clone() });
+        let validated = parse(Source::of(&case, &text)).and_then(|parsed| validate(parsed, None, &[]));
+        let validated = validated.unwrap_or_else(|problem| panic!("{problem}"));
+        assert_eq!(validated.unused, Vec::<String>::new(), "{case}");
+        let (result, _) = realise(&validated, &validated.eras[0], seed, false, BUDGET, None);
         assert_eq!((result.events, result.hash), (third.world().events(), third.world().hash()), "{case}");
     }
 }
@@ -125,4 +125,17 @@ fn an_aged_group_loses_its_offsets_only_in_an_old_release() {
     };
     assert!(failures("2.0") > 0);
     assert_eq!(failures("3.9"), 0);
+}
+
+#[test]
+fn a_corpus_that_has_used_the_largest_trial_number_is_not_continued() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let question = Question::read("3.9", &[], "elections", &[]).expect("the profile exists");
+    let store = super::Store::open(directory.path(), Part::WHOLE).expect("the directory is writable");
+    let new = || GuidedSearch::new(&question, u64::MAX, Part::WHOLE);
+    let mut search = new();
+    search.run_batches(1, &crate::search::why::executor::Alone, &|| false);
+    store.save(&search).expect("the file can be written");
+    let problem = store.restore(&mut new()).expect_err("no trial number is left");
+    assert!(problem.to_string().contains("largest trial number"), "{problem}");
 }

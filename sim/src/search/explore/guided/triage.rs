@@ -1,7 +1,7 @@
 //! Decides which failures of a guided search are analysed. A search that stays near a bug fails often, and finding the
 //! cause of one failure takes as long as about a hundred trials.
 //!
-//! 1. A failure is looked at if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
+//! 1. A failure is examined if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
 //!    twentieth of the search.
 //! 2. It is rerun once with the fixes for all causes that the search has established. If it still fails, it probably
 //!    has a new cause, and is analysed at once. After an analysis that finds nothing new, twice as many such failures
@@ -16,7 +16,7 @@ use super::batch::Candidate;
 use crate::scenarios::run::{RunResult, seed_of};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::write::write;
-use crate::search::explore::plan::Drawn;
+use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{BUDGET, Outcome, Question};
 use crate::search::why::case::Case;
 use crate::search::why::causes::causes_within;
@@ -133,16 +133,16 @@ impl Triage {
 }
 
 fn case(question: &Question, candidate: &Candidate) -> Case {
-    let scenario = &candidate.drawn.scenario;
+    let scenario = &candidate.generated.scenario;
     Case::of(scenario, &question.era, scenario.seed.expect("a generated scenario has a seed"))
 }
 
 /// Runs the scenario of a failure from the start, and returns the outcome of that run.
 pub(super) fn rerun(question: &Question, candidate: &Candidate) -> Outcome {
-    let Drawn { scenario, .. } = &candidate.drawn;
-    let ready = ValidScenario::of(scenario.clone(), "guided trial")
+    let GeneratedPlan { scenario, .. } = &candidate.generated;
+    let validated = ValidScenario::of(scenario.clone(), "guided trial")
         .unwrap_or_else(|problem| panic!("the scenario of a guided trial must be valid: {problem}"));
-    let (outcome, _) = question.run_plan(&candidate.drawn, &ready, seed_of(&ready, None), None);
+    let (outcome, _) = question.run_plan(&candidate.generated, &validated, seed_of(&validated, None), None);
     assert!(outcome.fails(), "the scenario of a failing guided trial must fail too:\n{}", write(scenario));
     outcome
 }

@@ -13,8 +13,8 @@ use crate::scenarios::step::{Produce, SetBroker, SetQuota, SetTopic, Step, Throt
 use crate::scenarios::words::Bandwidth;
 use crate::scenarios::words::{Many, Partition, Role, Setting, Span, Table};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::extras::Plan;
-use crate::search::explore::faults::{About, Drawing};
+use crate::search::explore::extensions::Draft;
+use crate::search::explore::faults::{About, FaultBuilder};
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{broker, millis};
 use crate::search::explore::workload::produce;
@@ -23,7 +23,6 @@ use kafka::config::{ConfigKind, ThreadConfig, ThrottleSide, default_of};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 #[derive(Copy, Clone)]
 enum LoadFault {
@@ -49,13 +48,12 @@ const THROTTLE_WAIT: Micros = Micros::from_millis(15_000);
 
 /// Adds up to two traffic peaks and one to four faults to the generated scenario `plan`. Also adds steps to the final
 /// recovery phase that remove the quotas, throttles and connection limits of these faults. `machine` is the brokers'
-/// hardware without faults. Returns the kinds of the faults.
-pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> BTreeSet<FaultKind> {
+/// hardware without faults.
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>, machine: &MachineSpec) {
     let amounts = Part::Plan.draw(draws, 0);
     for ordinal in 0..amounts.weighed(1, &[(0, 1), (1, 4), (2, 3)]) {
         add_peak(Part::Peak.draw(draws, ordinal), plan);
     }
-    let (mut had, mut has_quota) = (BTreeSet::new(), false);
     let (pools, limits) = (dynamic_in(plan.era, POOLS), dynamic_in(plan.era, CONNECTION_LIMITS));
     for ordinal in 0..amounts.between(2, 1, 4) as usize {
         let draw = Part::Fault.draw(draws, ordinal);
@@ -72,31 +70,35 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> 
         let window = plan.window.millis();
         let lasts = millis(draw.between(2, window / 8, window / 2));
         let about = About { focus: None, victim: None };
-        let mut fault = Drawing::new(&plan.shape, draw, format!("o{ordinal}"), about);
+        let mut fault = FaultBuilder::new(&plan.shape, draw, format!("o{ordinal}"), about);
         let removal = match draw.weighed(3, &weights) {
             LoadFault::SlowMachine => {
                 let (kind, slow) = machines::degraded(machine, draw);
                 let of = (!draw.one_in(8, 4)).then_some(node);
                 fault.now(machines::step(of.clone(), &slow));
                 fault.later(lasts, machines::step(of, machine));
-                had.insert(kind);
+                plan.kinds.insert(kind);
                 None
             }
             LoadFault::Quota => {
-                has_quota = true;
+                plan.kinds.insert(FaultKind::Quota);
                 Some(fault.quota(of, lasts, &plan.cluster, plan.era))
             }
             LoadFault::ThrottledReassignment => {
-                had.insert(FaultKind::Reassign);
+                plan.kinds.insert(FaultKind::Reassign);
                 let mut target = replicas.clone();
                 target[draw.up_to(5, replicas.len() as u64 - 1) as usize] = draw.of(6, &others);
                 Some(fault.throttled_reassignment(of, target, lasts))
             }
             LoadFault::ResizePool => {
+                plan.kinds.insert(FaultKind::ResizePool);
                 fault.resize_pool(of, draw.of(5, &pools), node, &plan.cluster);
                 None
             }
-            LoadFault::LimitConnections => Some(fault.limit_connections(of, draw.of(5, &limits), lasts)),
+            LoadFault::LimitConnections => {
+                plan.kinds.insert(FaultKind::LimitConnections);
+                Some(fault.limit_connections(of, draw.of(5, &limits), lasts))
+            }
         };
         let at = near_faults(draw, 9, plan).min(Micros(plan.window.0 - lasts.0));
         plan.planned.extend(fault.planned.into_iter().map(|(after, step)| (at + after, step)));
@@ -104,10 +106,10 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>, machine: &MachineSpec) -> 
         // fail, because the limit is gone already or the cluster has not recovered. The liveness checks report the
         // second case.
         let removal = removal.map(|step| Step::MayMiss(Box::new(step)));
-        plan.settle.extend(removal.filter(|step| !plan.settle.contains(step)));
+        plan.cleanup.extend(removal.filter(|step| !plan.cleanup.contains(step)));
     }
-    plan.settle.extend(has_quota.then_some(Step::RunFor(Span(THROTTLE_WAIT))));
-    had
+    let has_quota = plan.kinds.contains(&FaultKind::Quota);
+    plan.cleanup.extend(has_quota.then_some(Step::RunFor(Span(THROTTLE_WAIT))));
 }
 
 /// Returns those of the broker `settings` that the Kafka release `era` has and can change without a restart.
@@ -120,12 +122,12 @@ fn dynamic_in(era: &Era, settings: [Value; 2]) -> Vec<Value> {
 
 /// Chooses a time up to 4 s before one of the times at which the scenario's other faults, those not specific to
 /// `--profile load`, are concentrated. Uses the random values `place` and `place + 1` of `draw`.
-fn near_faults(draw: Draw, place: usize, plan: &Plan<'_>) -> Micros {
+fn near_faults(draw: Draw, place: usize, plan: &Draft<'_>) -> Micros {
     millis(draw.of(place, &plan.moments).millis().saturating_sub(draw.up_to(place + 1, 4_000)).max(100))
 }
 
 /// Adds a traffic peak: the producers together send at most 100 records and 60 kB to one partition, within at most 5 s.
-fn add_peak(draw: Draw, plan: &mut Plan<'_>) {
+fn add_peak(draw: Draw, plan: &mut Draft<'_>) {
     let to = draw.up_to(0, plan.shape.partitions.len() as u64 - 1) as usize;
     let (records, size) = draw.of(1, &[(100, 50), (100, 400), (60, 1_000)]);
     let lasts = millis(draw.of(2, &[300, 2_000, 5_000])).min(plan.window);
@@ -144,7 +146,7 @@ fn change(name: &str, value: Option<u64>) -> Table<Option<Setting>> {
     Table(vec![(name.to_owned(), value.map(|value| Setting(value.to_string())))])
 }
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Sets a quota for one client or for all clients, and in half of the cases removes the quota after the duration
     /// `lasts`. Returns the step that removes the quota.
     fn quota(&mut self, of: TopicPartition, lasts: Micros, cluster: &Cluster, era: &Era) -> Step {

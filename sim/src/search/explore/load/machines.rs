@@ -84,6 +84,6 @@ pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
 
 /// Returns the steps that restore the default hardware of all brokers, and wait for the operations that began on slower
 /// hardware.
-pub(in crate::search::explore) fn restore_machines() -> [Step; 2] {
+pub(super) fn restore_machines() -> [Step; 2] {
     [step(None, &MachineSpec::default()), Step::RunFor(Span(millis(5_000)))]
 }

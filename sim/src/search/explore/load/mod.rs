@@ -1,5 +1,5 @@
-//! The fault profile `load`. It generates random scenarios in which brokers have small machines and few threads, and
-//! are sometimes overloaded while faults happen.
+//! The profile `load`. It generates random scenarios in which brokers have small machines and few threads, and are
+//! sometimes overloaded while faults happen.
 //!
 //! 1. [`settings`] gives brokers small thread pools, short queues and connection limits, and producers short timeouts.
 //! 2. [`machines`] sets the CPU, disk and network capacity of the brokers, and lowers one of these for a while.
@@ -14,15 +14,12 @@ mod faults;
 mod machines;
 mod settings;
 
-pub(super) use machines::restore_machines;
 pub(super) use settings::vary_cluster;
 
 use super::draw::{Draw, Draws};
-use super::extras::Plan;
-use super::profile::FaultKind;
+use super::extensions::Draft;
 use super::settings::millis;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 /// The parts of a generated overload scenario. Each part is generated from its own independent random values.
 #[derive(Copy, Clone)]
@@ -42,40 +39,15 @@ impl Part {
     }
 }
 
-/// The kinds of fault that the profile `load` injects, each with its relative frequency.
-pub(super) const KINDS: [(FaultKind, u32); 14] = [
-    (FaultKind::Kill, 6),
-    (FaultKind::Pause, 4),
-    (FaultKind::Shutdown, 6),
-    (FaultKind::ExpireSession, 2),
-    (FaultKind::MoveController, 1),
-    (FaultKind::ElectPreferred, 4),
-    (FaultKind::Reassign, 2),
-    (FaultKind::Cut, 4),
-    (FaultKind::CutOneWay, 2),
-    (FaultKind::SlowLink, 1),
-    (FaultKind::Reset, 2),
-    (FaultKind::SlowCpu, 1),
-    (FaultKind::PowerOff, 5),
-    (FaultKind::SlowDisk, 1),
-];
-
-/// Returns whether the fault profile `load` injects this kind of fault only by changing a broker's hardware. Other
-/// profiles inject these kinds by making CPU or disk operations up to 1,000 times slower. On the slow hardware of
-/// `load`, such operations would outlast the run.
-pub(super) fn changes_machine(kind: FaultKind) -> bool {
-    matches!(kind, FaultKind::SlowCpu | FaultKind::SlowDisk)
-}
-
 /// Chooses the length of the period in which a generated scenario injects faults.
 pub(super) fn window(draws: &Draws) -> Micros {
     millis(Part::Plan.draw(draws, 0).between(0, 10_000, 20_000))
 }
 
-/// Adds the broker hardware, the traffic peaks and the faults of `--profile load` to a generated scenario. Returns the
-/// kinds of the added faults.
-pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) -> BTreeSet<FaultKind> {
+/// Adds the broker hardware, the traffic peaks and the faults of the profile `load` to a plan.
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     let machine = machines::small(Part::Machine.draw(draws, 0));
     plan.planned.insert(0, (Micros::ZERO, machines::step(None, &machine)));
-    faults::add(draws, plan, &machine)
+    faults::add(draws, plan, &machine);
+    plan.repairs.extend(machines::restore_machines());
 }

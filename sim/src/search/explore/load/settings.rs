@@ -14,7 +14,7 @@ use kafka::era::Era;
 /// fetches to catch up, and so that one fetch above a quota causes a throttle time of only a few seconds.
 const FETCH_BYTES: u32 = 4_000;
 
-/// Adapts a generated cluster to the fault profile `load`.
+/// Adapts a generated cluster to the profile `load`.
 pub(in crate::search::explore) fn vary_cluster(
     draws: &Draws,
     era: &Era,
@@ -25,7 +25,7 @@ pub(in crate::search::explore) fn vary_cluster(
     vary_brokers(Part::Brokers.draw(draws, 0), era, cluster, shape);
     let topics = cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name));
     for (index, (_, spec)) in topics.enumerate() {
-        // Other fault profiles set `segment.bytes` below the batch size of a traffic peak. Brokers reject such batches.
+        // Other profiles set `segment.bytes` below the batch size of a traffic peak. Brokers reject such batches.
         spec.settings.0.retain(|(name, _)| name != "segment.bytes");
         if Part::Topic.draw(draws, index).one_in(0, 2) {
             set(&mut spec.settings, log::SEGMENT_BYTES, 10_000);

@@ -18,13 +18,12 @@ use crate::scenarios::step::{
 use crate::scenarios::words::{Jump, Many, Partition, Role, Span, Table};
 use crate::search::explore::budget::Budget;
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::extras::Plan;
-use crate::search::explore::faults::{About, Drawing};
+use crate::search::explore::extensions::Draft;
+use crate::search::explore::faults::{About, FaultBuilder};
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{broker, millis};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 #[derive(Copy, Clone)]
 enum LogFault {
@@ -42,14 +41,8 @@ enum LogFault {
 /// the scenario waits twice: until the count reaches a given number, and then until compaction lowers it.
 const CLEANER_WAIT: Micros = Micros::from_millis(6_000);
 
-/// Adds one to four random faults to the scenario that is being generated (`plan`). Returns the kinds of those faults.
-pub(super) fn add(
-    draws: &Draws,
-    plan: &mut Plan<'_>,
-    budget: &mut Budget,
-    may_change_settings: bool,
-) -> BTreeSet<FaultKind> {
-    let mut had = BTreeSet::new();
+/// Adds one to four faults to a plan. Topic settings change only if the user gave neither a cluster nor settings.
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     for ordinal in 0..Part::Plan.draw(draws, 0).between(3, 1, 4) as usize {
         let draw = Part::Fault.draw(draws, ordinal);
         let (of, replicas) = draw.of(0, &plan.shape.partitions);
@@ -63,22 +56,22 @@ pub(super) fn add(
             (LogFault::SlowConsumer, 3),
             (LogFault::Age, 2),
             (LogFault::DeleteRecords, 2),
-            (LogFault::ChangeSettings, if may_change_settings { 2 } else { 0 }),
+            (LogFault::ChangeSettings, if plan.base.is_generated() { 2 } else { 0 }),
             (LogFault::MoveReplica, if has_dirs { 10 } else { 0 }),
             (LogFault::DirectoryFails, if has_dirs { 6 } else { 0 }),
         ];
         let about = About { focus: None, victim: None };
-        let mut fault = Drawing::new(&plan.shape, draw, format!("l{ordinal}"), about);
+        let mut fault = FaultBuilder::new(&plan.shape, draw, format!("l{ordinal}"), about);
         let lasts = millis(draw.between(2, window / 6, window / 2));
         let mut latest_start = window;
-        had.insert(match draw.weighed(3, &weights) {
+        plan.kinds.insert(match draw.weighed(3, &weights) {
             LogFault::Absence => {
                 latest_start -= lasts.millis();
                 fault.absence(replica, lasts)
             }
             LogFault::CrashWhileCleaning => {
                 latest_start -= 2 * CLEANER_WAIT.millis() + 1_000;
-                fault.crash_while_cleaning(of, replica, budget)
+                fault.crash_while_cleaning(of, replica, &mut plan.budget)
             }
             LogFault::SlowConsumer => {
                 latest_start -= lasts.millis();
@@ -87,7 +80,7 @@ pub(super) fn add(
             LogFault::Age => {
                 let minutes = draw.of(5, &[1, 2, 120, 8 * 24 * 60]);
                 fault.now(Step::Age(Jump { millis: minutes * 60_000 }));
-                FaultKind::StepClock
+                FaultKind::Age
             }
             LogFault::DeleteRecords => {
                 let before = draw.of(5, &[-1, 3, 10, 25]);
@@ -110,7 +103,7 @@ pub(super) fn add(
                 let throttle = draw.of(6, &[None, None, Some(2_000)]);
                 let step = MoveReplica { of: Partition(of), at, to, throttle, refused: None };
                 fault.operate(Micros::ZERO, of, Step::MoveReplica(step));
-                FaultKind::Reassign
+                FaultKind::MoveReplica
             }
             LogFault::DirectoryFails => {
                 latest_start -= lasts.millis();
@@ -120,7 +113,6 @@ pub(super) fn add(
         let at = millis(draw.between(4, 500, latest_start));
         plan.planned.extend(fault.planned.into_iter().map(|(after, step)| (at + after, step)));
     }
-    had
 }
 
 /// Returns a conditional (`when`) scenario step. It waits at most [`CLEANER_WAIT`] for a replica's segment count to
@@ -137,7 +129,7 @@ fn crash_delay(draw: Draw) -> Option<Span> {
     (!draw.one_in(6, 5)).then(|| Span(Micros(draw.between(7, 1, 32) * 250)))
 }
 
-impl Drawing<'_> {
+impl FaultBuilder<'_> {
     /// Keeps a broker from replicating for the duration `lasts`, while retention and compaction continue on the other
     /// replicas.
     fn absence(&mut self, id: u32, lasts: Micros) -> FaultKind {
@@ -207,7 +199,7 @@ impl Drawing<'_> {
         self.later(lasts, step(LogDirFault::Repaired));
         self.later(lasts, Step::Kill(node.clone()));
         self.later(lasts + self.away(7), Step::Restart(node));
-        FaultKind::DiskFails
+        FaultKind::LogDirFails
     }
 
     /// Makes a consumer fall behind for the duration `lasts`, so that records may be deleted before it reads them.
@@ -224,6 +216,6 @@ impl Drawing<'_> {
             self.now(each(self.draw.of(7, &[500, 2_000])));
             self.later(lasts, each(5));
         }
-        FaultKind::Pause
+        FaultKind::SlowConsumer
     }
 }

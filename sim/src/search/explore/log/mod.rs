@@ -1,4 +1,4 @@
-//! The fault profile `log`. It generates random scenarios in which retention and compaction delete records while faults
+//! The profile `log`. It generates random scenarios in which retention and compaction delete records while faults
 //! happen.
 //!
 //! 1. [`settings`] gives topics small segments and low retention limits, and makes brokers check these limits often.
@@ -17,15 +17,12 @@ pub(super) use settings::{
     SEGMENT_BYTES, add_applications, complete_own_cluster, vary_cluster, yield_to_given,
 };
 
-use super::budget::Budget;
 use super::draw::{Draw, Draws};
-use super::extras::Plan;
-use super::profile::{FaultKind, Profile};
+use super::extensions::Draft;
 use super::settings::millis;
 use crate::scenarios::cluster::{Cluster, TopicSpec};
 use crate::scenarios::words::Setting;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 /// The parts of a generated retention and compaction scenario, such as the broker settings or a topic's settings. Each
 /// part is generated from its own independent random values.
@@ -44,14 +41,6 @@ impl Part {
     fn draw(self, draws: &Draws, ordinal: usize) -> Draw {
         draws.of_log(self as u16, ordinal as u32)
     }
-}
-
-/// Returns the kinds of fault that the fault profiles `elections` and `durability` inject. Each kind comes with its
-/// relative frequency, which is the sum of its weights in the two profiles.
-pub(super) fn kinds() -> Vec<(FaultKind, u32)> {
-    let both = [Profile::Elections.kinds(), Profile::Durability.kinds()].concat();
-    let weight = |kind| both.iter().filter(|(own, _)| *own == kind).map(|(_, weight)| weight).sum();
-    FaultKind::all().map(|kind| (kind, weight(kind))).filter(|(_, weight)| *weight > 0).collect()
 }
 
 /// Returns whether a topic is one of Kafka's own, such as `__consumer_offsets`.
@@ -75,22 +64,14 @@ pub(super) fn window(draws: &Draws, cluster: &Cluster) -> Micros {
     millis(Part::Plan.draw(draws, 0).between(0, 15_000, 25_000) + if waits { 22_000 } else { 0 })
 }
 
-/// Adds the workload and the faults that are specific to retention and compaction tests (`--profile log`) to a
-/// generated scenario. Returns the kinds of the added faults. These faults include changes of topic settings only if
-/// `may_change_settings` is true.
-pub(super) fn add(
-    draws: &Draws,
-    plan: &mut Plan<'_>,
-    budget: &mut Budget,
-    may_change_settings: bool,
-) -> BTreeSet<FaultKind> {
+/// Adds the workload and the faults of the profile `log` to a plan.
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     workload::add(draws, plan);
-    faults::add(draws, plan, budget, may_change_settings)
+    faults::add(draws, plan);
 }
 
-/// Adds short retention, compaction, and records with keys to one scenario in eight. This applies to the fault profiles
-/// other than `log`.
-pub(super) fn mix_in(draws: &Draws, plan: &mut Plan<'_>) {
+/// Adds short retention, compaction, and records with keys to one plan in eight.
+pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
     if Part::Plan.draw(draws, 0).up_to(1, 7) == 7 {
         settings::shorten_limits(draws, plan.era, &mut plan.cluster);
         workload::add(draws, plan);

@@ -52,7 +52,7 @@ pub(in crate::search::explore) fn add_applications(
     }
 }
 
-/// Adapts a generated cluster to the fault profile `log`, which tests retention and compaction. Some clusters get a
+/// Adapts a generated cluster to the profile `log`, which tests retention and compaction. Some clusters get a
 /// transactional producer or a consumer group, and some get two log directories on each broker.
 pub(in crate::search::explore) fn vary_cluster(
     draws: &Draws,
@@ -186,10 +186,13 @@ pub(super) fn cleanup_settings(policy: &str, draw: Draw, era: &Era) -> Table<Set
 
 /// Makes retention and compaction delete records during a short run on the user's cluster (`own`). With Kafka's
 /// defaults they would not. Sets a small segment size, and copies the retention and cleaner intervals from the randomly
-/// generated broker settings (`drawn`). Never overrides a value that the user's file sets.
-pub(in crate::search::explore) fn complete_own_cluster(own: &mut Cluster, drawn: &Table<Setting>) {
+/// generated broker settings (`generated`). Never overrides a value that the user's file sets.
+pub(in crate::search::explore) fn complete_own_cluster(own: &mut Cluster, generated: &Table<Setting>) {
     for name in [CHECK_INTERVAL, BACKOFF, INITIAL_DELAY] {
-        drawn.get(name).into_iter().for_each(|Setting(value)| set_default(&mut own.settings, name, value));
+        generated
+            .get(name)
+            .into_iter()
+            .for_each(|Setting(value)| set_default(&mut own.settings, name, value));
     }
     let has_size = own.settings.get("log.segment.bytes").is_some();
     for (name, spec) in &mut own.topics.0 {

@@ -10,20 +10,20 @@ use crate::scenarios::step::{
 };
 use crate::scenarios::words::{Destination, Jump, Many, Partition, Span};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::extras::Plan;
+use crate::search::explore::extensions::Draft;
 use crate::search::explore::settings::{CONSUMER, millis};
 use crate::search::explore::workload::produce;
 use kafka::command::StartAt;
 use kafka::time::Micros;
 
 /// Roughly how many records producers send continuously to fill the log segments, summed over all partitions. The
-/// number is small to keep test runs fast.
+/// number is small to keep trials fast.
 const STREAM_RECORDS: u64 = 100;
 
 /// The size in bytes of each record value that producers send continuously to fill the log segments.
 const VALUE_BYTES: u32 = 20;
 
-pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) {
+pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     let styles = styles(Part::Plan.draw(draws, 1), plan);
     plan.planned.splice(0..0, styles.into_iter().map(|style| (Micros::ZERO, Step::Records(style))));
     for (index, (partition, _)) in plan.shape.partitions.clone().into_iter().enumerate() {
@@ -47,13 +47,13 @@ pub(super) fn add(draws: &Draws, plan: &mut Plan<'_>) {
         // `auto.offset.reset=none`, in which case only a seek lets it recover from an OffsetOutOfRangeException.
         let from = Many(plan.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
         let start = Some(StartWord(StartAt::Latest));
-        plan.settle.push(Step::Consume(Consume { by: Some(CONSUMER.to_owned()), from, start }));
+        plan.cleanup.push(Step::Consume(Consume { by: Some(CONSUMER.to_owned()), from, start }));
     }
 }
 
 /// Chooses how the producers of a generated scenario pick record keys, and how often they send tombstones. Sometimes
 /// also gives one producer unusual record timestamps.
-fn styles(draw: Draw, plan: &Plan<'_>) -> Vec<Records> {
+fn styles(draw: Draw, plan: &Draft<'_>) -> Vec<Records> {
     let distribution =
         draw.of(0, &[KeyDistribution::Uniform, KeyDistribution::Zipf, KeyDistribution::RoundRobin]);
     let keys = Some(Keys::new(draw.of(1, &[1, 3, 6, 12]), distribution));
@@ -70,7 +70,7 @@ fn styles(draw: Draw, plan: &Plan<'_>) -> Vec<Records> {
 
 /// Adds scenario steps that produce records with the key of `record`: a first value, sometimes a second value, and
 /// usually a final tombstone.
-fn write_and_delete(draw: Draw, record: Produce, plan: &mut Plan<'_>) {
+fn write_and_delete(draw: Draw, record: Produce, plan: &mut Draft<'_>) {
     let key = record.key.clone().unwrap_or_default();
     let values = [
         Some(RecordValue::Text(format!("{key}a"))),

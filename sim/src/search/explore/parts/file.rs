@@ -36,36 +36,31 @@ pub(super) const NAMED: (&str, &str) = ("part-", ".result");
 /// The format version of the result files that `trial explore --part` writes. A file without a version has format 1.
 const FORMAT: u64 = 1;
 
-/// The result of one process that has finished its share of the random test runs (`trial explore --part`).
+/// The result of one process that has finished its share of the trials (`trial explore --part`).
 #[derive(Clone, Debug)]
-pub struct Finished {
+pub(crate) struct Finished {
     /// The parameters of the whole `trial explore` search. This process ran only one part of that search.
     pub search: Search,
-    /// The K of `trial explore --part K/N`: which share of the random test runs this process executed, starting at 1.
+    /// The K of `trial explore --part K/N`: which share of the trials this process executed, starting at 1.
     pub number: u64,
-    /// How long this process took for its share of the random test runs, in milliseconds.
+    /// How long this process took for its share of the trials, in milliseconds.
     pub millis: u64,
-    /// The summary of the random test runs that this process executed.
+    /// The summary of the trials that this process executed.
     pub summary: Summary,
 }
 
-/// Returns the path of the file in which one process of `trial explore --part` stores the result of its test runs.
+/// Returns the path of the file in which one process of `trial explore --part` stores the result of its trials.
 pub(super) fn path_of(folder: &Path, Part { number, of }: Part) -> PathBuf {
     let (width, (begin, end)) = (of.to_string().len(), NAMED);
     folder.join(format!("{begin}{number:0width$}-of-{of}{end}"))
 }
 
 impl Finished {
-    /// Writes the result of this process's test runs to a file in `folder`.
+    /// Writes the result and the figures of its trials to a file in `folder`.
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn write(&self, folder: &Path) -> Result<(), Problem> {
-        self.write_with(&SearchFigures::default(), folder)
-    }
-
-    /// Writes the result together with the worst client figures of the test runs.
-    pub(crate) fn write_with(&self, worst: &SearchFigures, folder: &Path) -> Result<(), Problem> {
+    pub fn write(&self, worst: &SearchFigures, folder: &Path) -> Result<(), Problem> {
         let Finished { search, number, millis, summary } = self;
         let content = json!({
             "search": search, "number": number, "millis": millis, "summary": summary.store(), "worst": worst,
@@ -78,16 +73,12 @@ impl Finished {
         )
     }
 
-    /// Reads a result file.
+    /// Reads a result file. Also returns the figures that the summary of the search is printed with, such as the
+    /// longest wait of a producer.
     ///
     /// # Errors
     /// If the file cannot be read, is corrupt, or was written by a different build of Trial.
-    pub fn read(path: &Path) -> Result<Finished, Problem> {
-        Finished::read_with_figures(path).map(|(finished, _)| finished)
-    }
-
-    /// Reads a result file with its worst client figures. A file of an earlier build has none.
-    pub(super) fn read_with_figures(path: &Path) -> Result<(Finished, SearchFigures), Problem> {
+    pub fn read(path: &Path) -> Result<(Finished, SearchFigures), Problem> {
         let result_file = path.display();
         let damaged = || {
             Problem::new(format!("{result_file} is damaged"))

@@ -1,5 +1,5 @@
-//! Combines the results of random test runs that were split across processes (`trial explore --part`). Each process
-//! writes one result file into a shared folder.
+//! Combines the results of trials that were split across processes (`trial explore --part`). Each process writes one
+//! result file into a shared folder.
 
 use super::file::{Finished, NAMED, path_of};
 use super::place::Part;
@@ -12,14 +12,14 @@ use std::path::{Path, PathBuf};
 
 /// The combined result of all processes of `trial explore --part` that have written a result file into one folder.
 #[derive(Clone, Debug)]
-pub struct Sum {
+pub(crate) struct Sum {
     /// The parameters of the `trial explore` run that the result files belong to.
     pub search: Search,
-    /// The combined summary of the random test runs of all `trial explore --part` processes that have finished.
+    /// The combined summary of the trials of all `trial explore --part` processes that have finished.
     pub summary: Summary,
-    /// The total running time of all processes that shared the random test runs, in milliseconds.
+    /// The total running time of all processes that shared the trials, in milliseconds.
     pub millis: u64,
-    /// The running time of the slowest of the processes that shared the random test runs, in milliseconds.
+    /// The running time of the slowest of the processes that shared the trials, in milliseconds.
     pub longest_millis: u64,
     /// The part numbers (K in `trial explore --part K/N`) that have no result file yet.
     pub missing: BTreeSet<u64>,
@@ -27,16 +27,11 @@ pub struct Sum {
 
 impl Sum {
     /// Combines the result files that the processes of `trial explore --part` wrote into one folder. A copy of a file
-    /// is not counted again.
+    /// is not counted again. Also returns the combined figures of the parts.
     ///
     /// # Errors
     /// If the folder has no result file, a file cannot be read, or the files belong to different `trial explore` runs.
-    pub fn of(folder: &Path) -> Result<Sum, Problem> {
-        Sum::with_figures(folder).map(|(sum, _)| sum)
-    }
-
-    /// Combines the result files as [`Sum::of`] does, and also their worst client figures.
-    pub(crate) fn with_figures(folder: &Path) -> Result<(Sum, SearchFigures), Problem> {
+    pub fn of(folder: &Path) -> Result<(Sum, SearchFigures), Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
             Problem::new(format!(
@@ -45,7 +40,7 @@ impl Sum {
             ))
             .help("`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search")
         })?;
-        let search = Finished::read(first)?.search;
+        let search = Finished::read(first)?.0.search;
         let missing = (1..=search.parts).collect();
         let mut sum = Sum { search, summary: Summary::default(), millis: 0, longest_millis: 0, missing };
         let mut worst = SearchFigures::default();
@@ -60,21 +55,19 @@ impl Sum {
         }
         Ok((sum, worst))
     }
-
-    /// Formats the numbers of the unfinished parts of a split `trial explore` run, in the syntax of job schedulers:
-    /// `3,7-9`.
-    pub fn missing_in_words(&self) -> String {
-        let missing: Vec<u64> = self.missing.iter().copied().collect();
-        let ranges = missing.chunk_by(|one, next| one + 1 == *next).map(|range| match range {
-            [first, .., last] => format!("{first}-{last}"),
-            _ => range[0].to_string(),
-        });
-        ranges.collect::<Vec<_>>().join(",")
-    }
 }
 
-/// Returns whether the folder already has a result file for `part`, which is one process's share of the random test
-/// runs.
+/// Formats the numbers of parts in the syntax of job schedulers: `3,7-9`.
+pub(crate) fn as_ranges(numbers: &BTreeSet<u64>) -> String {
+    let numbers: Vec<u64> = numbers.iter().copied().collect();
+    let ranges = numbers.chunk_by(|one, next| one + 1 == *next).map(|range| match range {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => range[0].to_string(),
+    });
+    ranges.collect::<Vec<_>>().join(",")
+}
+
+/// Returns whether the folder already has a result file for `part`, which is one process's share of the trials.
 ///
 /// # Errors
 /// If the folder has the results of a different `trial explore` run.
@@ -93,7 +86,7 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
 /// Reads the result file at `path`, and checks that it was written by a `trial explore` run with the parameters
 /// `search`. `search_name` describes the expected run in the error message.
 fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<(Finished, SearchFigures), Problem> {
-    let part = Finished::read_with_figures(path)?;
+    let part = Finished::read(path)?;
     let Some((own_option, other_option)) = search.difference(&part.0.search) else { return Ok(part) };
     let file = path.display();
     Err(Problem::new(format!(

@@ -1,4 +1,4 @@
-//! Splits a search (a series of random test runs) into independent parts, each of which is run by one process.
+//! Splits a search into independent parts, each of which is run by one process.
 //!
 //! 1. Part k of n runs every n-th seed, starting with the k-th ([`Part`]). Parts therefore get equal shares, and a
 //!    search with a time limit can be split too.
@@ -12,9 +12,11 @@ mod folder;
 mod place;
 mod search;
 
-pub use file::Finished;
-pub use folder::{Sum, finished_before};
+pub(crate) use file::Finished;
+pub use folder::finished_before;
+pub(crate) use folder::{Sum, as_ranges};
 pub use place::Part;
+pub(crate) use search::APPLICATIONS_KEY;
 pub use search::Search;
 #[cfg(feature = "cli")]
 pub(super) use {file::checksum, search::BUILD};

@@ -6,13 +6,12 @@ use std::fmt;
 /// The maximum number of parts into which a `trial explore` run can be split.
 pub(super) const MOST_PARTS: u64 = 100_000;
 
-/// One process's share of a series of random test runs (`trial explore --part K/N`).
+/// One process's share of a search (`trial explore --part K/N`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Part {
-    /// When random test runs are split across processes, the number of the part that this process runs. The first part
-    /// is 1.
+    /// When trials are split across processes, the number of the part that this process runs. The first part is 1.
     pub number: u64,
-    /// The total number of shares into which the random test runs are split.
+    /// The total number of shares into which the trials are split.
     pub of: u64,
 }
 
@@ -95,12 +94,12 @@ impl Part {
         }
     }
 
-    /// Returns how many test runs this process executes, if all processes together execute `trials` runs.
+    /// Returns how many trials this process executes, if all processes together execute `trials` runs.
     pub fn share_of(self, trials: u64) -> u64 {
         trials.saturating_sub(self.number - 1).div_ceil(self.of)
     }
 
-    /// Converts a test run's index within this process to its index among the test runs of all `trial explore --part`
+    /// Converts a trial's index within this process to its index among the trials of all `trial explore --part`
     /// processes. Both indexes start at 0.
     pub fn in_whole(self, index: u64) -> u64 {
         index * self.of + (self.number - 1)
