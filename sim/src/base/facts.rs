@@ -8,7 +8,7 @@
 
 use super::nodes::Process;
 use crate::base::record_name::RecordName;
-use kafka::command::{Command, Delivery, SendId, TransactionCommand};
+use kafka::command::{Command, Delivery, NodeCommand, SendId, TransactionCommand};
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Channel, ChannelEvent, ExitReason};
@@ -40,6 +40,7 @@ pub enum Fact<'a> {
     /// A node logged a description of something that it did (a [`Note`]).
     Note(&'a Note),
     /// A node received a command from outside the cluster, for example an application's call to its producer.
+    /// The kernel reports commands to the recorder directly, because `Command` cannot express all of them.
     Command(&'a Command),
     /// A client delivered this result to its application.
     Delivery(&'a Delivery),
@@ -168,17 +169,18 @@ pub enum Handed {
 impl Handed {
     /// Reduces a client command to the information that the correctness checkers need. Returns `None` if the checkers
     /// do not need the command at all.
-    pub fn by(command: &Command) -> Option<Handed> {
+    pub(crate) fn of(command: &NodeCommand) -> Option<Handed> {
         match command {
-            Command::Produce { send, partition, records } => {
+            NodeCommand::Produce { send, partition, records, .. } => {
                 let record = RecordName::of(records.first().and_then(|record| record.value.as_deref()));
                 Some(Handed::Records { send: *send, partition: *partition, record, count: records.len() })
             }
-            Command::Assign(_) => Some(Handed::Assignment),
-            Command::Seek(partition, _) => Some(Handed::Position(*partition)),
-            Command::DeleteTopic(topic) => Some(Handed::TopicDeletion(*topic)),
-            Command::Transaction(call) => Some(Handed::Transaction(call.clone())),
-            Command::DeleteRecords { partition, before } => Some(Handed::deletion(*partition, *before)),
+            NodeCommand::Assign(_) => Some(Handed::Assignment),
+            NodeCommand::Seek(partition, _) => Some(Handed::Position(*partition)),
+            NodeCommand::DeleteTopic(topic) => Some(Handed::TopicDeletion(*topic)),
+            NodeCommand::Transaction(call) => Some(Handed::Transaction(call.clone())),
+            NodeCommand::CommitPrepared(_) => Some(Handed::Transaction(TransactionCommand::Commit)),
+            NodeCommand::DeleteRecords { partition, before } => Some(Handed::deletion(*partition, *before)),
             _ => None,
         }
     }

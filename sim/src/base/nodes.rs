@@ -4,11 +4,12 @@ use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
 use kafka::broker::Broker;
 use kafka::broker::view::{ReplicaView, Role};
+use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, TopicPartition};
-use kafka::node::{Channel, Node};
+use kafka::node::{Channel, Env, Input, Node};
 use kafka::producer::Producer;
 use kafka::quorum::QuorumController;
 use kafka::quorum::server::ControllerServer;
@@ -62,6 +63,33 @@ impl Process {
             Process::Controller(server) => ProcessRole::Controller(active(server.controller())),
             _ => ProcessRole::default(),
         }
+    }
+}
+
+/// What a process handles in one step.
+#[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "nearly all inputs are of the large variant")]
+pub(crate) enum ProcessInput {
+    /// A command from an application or an operator.
+    Command(Box<NodeCommand>),
+    /// Any other input, such as a request or an expired timer.
+    Other(Input),
+}
+
+impl ProcessInput {
+    /// Lets `node` handle this input.
+    #[inline(always)]
+    pub fn pass_to(self, node: &mut (impl Node + ?Sized), env: &mut Env<'_>) {
+        match self {
+            ProcessInput::Command(command) => node.step_command(*command, env),
+            ProcessInput::Other(input) => node.step(input, env),
+        }
+    }
+}
+
+impl From<NodeCommand> for ProcessInput {
+    fn from(command: NodeCommand) -> ProcessInput {
+        ProcessInput::Command(Box::new(command))
     }
 }
 

@@ -14,7 +14,7 @@
 #[cfg(feature = "cli")]
 pub use printed::{VirtualTime, set_up, set_up_from_environment, subscriber};
 
-use kafka::node::Input;
+use super::nodes::ProcessInput;
 use kafka::time::Time;
 use std::cell::Cell;
 use tracing::level_filters::LevelFilter;
@@ -44,8 +44,12 @@ pub(crate) fn set_now(now: Time) {
 /// input that the node is about to handle.
 #[cold]
 #[inline(never)]
-pub(crate) fn enter(name: &str, life: u32, input: &Input) -> EnteredSpan {
+pub(crate) fn enter(name: &str, life: u32, input: &ProcessInput) -> EnteredSpan {
     let span = tracing::debug_span!(target: "trial::kernel", "node", name, life).entered();
+    let input: &dyn std::fmt::Debug = match input {
+        ProcessInput::Command(_) => input,
+        ProcessInput::Other(other) => other,
+    };
     tracing::trace!(target: "trial::kernel", ?input);
     span
 }

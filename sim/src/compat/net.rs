@@ -1,8 +1,20 @@
 //! The released module `trial::net`.
 
+use super::kernel::work::Work;
+use kafka::ids::NodeId;
+
 pub use crate::engine::net::{
-    Arrival, CONNECTION_SETUP_TIMEOUT, Loss, Network, Packet, Replied, SYSTEM_CONNECT_TIMEOUT,
+    CONNECTION_SETUP_TIMEOUT, Loss, Network, Packet, Replied, SYSTEM_CONNECT_TIMEOUT,
 };
+
+/// The outcome of a packet that reached a machine.
+#[derive(Debug)]
+pub enum Arrival {
+    For(NodeId, Work),
+    Taken,
+    Waits,
+    Nowhere(Packet),
+}
 
 pub mod connection {
     pub use crate::engine::net::connection::{
@@ -11,7 +23,8 @@ pub mod connection {
 }
 
 pub mod ends {
-    pub use crate::engine::net::ends::{Arrival, Loss, Machine, Replied};
+    pub use super::Arrival;
+    pub use crate::engine::net::ends::{Loss, Machine, Replied};
 }
 
 pub mod link {

@@ -24,9 +24,17 @@ impl World {
             }
             _ => {}
         }
+        // Only a broker's older release and a producer's settings can exclude a property.
+        let may_exclude_properties = match process {
+            Process::Broker(_) => spec.nodes[index].era.release < slot.era.release,
+            Process::Producer(_) => true,
+            _ => false,
+        };
         (slot.era, slot.process) = (spec.nodes[index].era.clone(), Arc::new(process));
         self.kernel.machines[index].pristine = Arc::clone(&slot.process);
-        self.checks.keep_only_those_of(spec, in_force);
+        if may_exclude_properties {
+            self.checks.keep_only_those_of(spec, in_force);
+        }
         self.finish(id);
     }
 

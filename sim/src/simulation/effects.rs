@@ -252,6 +252,19 @@ impl World {
         self.kernel.turns_to(Chore::Kernel);
     }
 
+    /// Reports to the event recorder that a node has received a command.
+    pub(super) fn record_command(
+        &mut self,
+        id: EventId,
+        node: NodeId,
+        command: &kafka::command::NodeCommand,
+    ) {
+        self.kernel.turns_to(Chore::Story);
+        let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
+        self.recorder.record_command(id, self.kernel.cause, node, command, known);
+        self.kernel.turns_to(Chore::Kernel);
+    }
+
     /// Reports to the event recorder what happened to a packet, if the packet is a request or a response.
     pub(crate) fn record_packet(
         &mut self,

@@ -7,10 +7,8 @@ use crate::base::facts::LifeEvent;
 use crate::base::nodes::Process;
 use crate::engine::disk::VolumeFault;
 use kafka::admin::Operator;
-use kafka::command::Command;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
-use kafka::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use std::sync::Arc;
 
 impl World {
@@ -38,20 +36,6 @@ impl World {
             self.life_event(id, node, LifeEvent::DiskDamaged, None);
         }
         self.finish(id);
-    }
-
-    /// Returns a command that moves a replica to another log directory of `broker`. The move starts when the command is
-    /// submitted to `operator`, the node that runs the admin tools.
-    ///
-    /// # Panics
-    /// If `operator` does not run the admin tools.
-    pub fn prepare_move(
-        &mut self,
-        operator: NodeId,
-        broker: NodeId,
-        request: AlterReplicaLogDirsRequest,
-    ) -> Command {
-        self.operator_mut(operator).prepare_move(broker, request)
     }
 
     /// Returns the admin tools that run on the node `operator`, so that the caller can prepare an admin command.

@@ -31,7 +31,7 @@ use crate::observers::timeline::{Moments, Scene};
 use crate::observers::trace::recorder::Recorder;
 use kafka::admin::Operator;
 use kafka::broker::Broker;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::ids::NodeId;
 use kafka::producer::Producer;
@@ -43,7 +43,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The options of a simulation run: its seed, whether its events are recorded, and whether correctness properties are
-/// checked. Recording and checking do not change the run hash (the hash of all events in the run).
+/// checked. Recording and checking do not change the run hash.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
     /// The seed of the run. Seed 0 has a fixed network latency without jitter.
@@ -303,7 +303,7 @@ impl World {
 
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
-    pub fn command(&mut self, node: NodeId, command: Command) {
+    pub(crate) fn submit(&mut self, node: NodeId, command: NodeCommand) {
         let now = self.nodes.now;
         let cause = self.kernel.scheduler.cause;
         self.kernel.scheduler.schedule(now, 0, cause, Pending::Command(node, Box::new(command)));
@@ -311,7 +311,7 @@ impl World {
 
     /// Schedules a command for a node, such as to produce records, at the virtual time `at`. If `at` is in the past,
     /// the command is scheduled for the current time.
-    pub fn command_at(&mut self, at: Time, node: NodeId, command: Command) {
+    pub(crate) fn submit_at(&mut self, at: Time, node: NodeId, command: NodeCommand) {
         let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
         self.kernel.scheduler.calendar.add(key, node, command);
     }

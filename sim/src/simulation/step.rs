@@ -1,7 +1,7 @@
 //! Handles one event: takes it from the scheduler, passes it to a process, and runs the checkers.
 
 use crate::base::facts::{EventId, Fact, Handed, LifeEvent, MessageEvent, Observed};
-use crate::base::nodes::{Process, Status};
+use crate::base::nodes::{Process, ProcessInput, Status};
 use crate::base::tracing_log;
 use crate::engine::kernel::encoding::{self, EventKind};
 use crate::engine::kernel::host;
@@ -89,7 +89,7 @@ impl World {
             let skipped = machine.spin.map_or(0, |spin| spin.turns(self.nodes.now));
             let cause = machine.deadline_cause;
             let id = self.begin(EventKind::Wake, node, cause, u32::try_from(skipped + 1).unwrap_or(u32::MAX));
-            self.run(node, id, Input::Wake);
+            self.run(node, id, ProcessInput::Other(Input::Wake));
             return Some(id);
         }
         let Some(item) = machine.inbox.pop_front() else {
@@ -252,7 +252,7 @@ impl World {
                 // Move the request out of its `Box` only just before the process handles it. The request struct is
                 // large, and this avoids extra copies.
                 let request = self.kernel.scratch.requests.unpack(request, ListTransactionsRequest.into());
-                self.run(node, id, Input::Request { reply_to, from, version, request });
+                self.run(node, id, ProcessInput::Other(Input::Request { reply_to, from, version, request }));
                 return Some(id);
             }
             Work::Response { connection, call, response } => {
@@ -273,7 +273,7 @@ impl World {
                     self.record(id, from, fact);
                 }
                 let answer = Ok(self.kernel.scratch.responses.unpack(response, Response::None));
-                self.run(node, id, Input::Answer { call, answer });
+                self.run(node, id, ProcessInput::Other(Input::Answer { call, answer }));
                 return Some(id);
             }
             Work::Pushed { connection, event } => {
@@ -285,16 +285,17 @@ impl World {
             Work::Command(command) => {
                 let id = self.begin(EventKind::Command, node, cause, 0);
                 encoding::command(&mut self.kernel.hash, &command);
-                if self.is_watched() {
-                    self.record(id, node, Fact::Command(&command));
+                if self.recorder.is_on() {
+                    self.record_command(id, node, &command);
                 }
-                if let Some(handed) = Handed::by(&command) {
+                if let Some(handed) = Handed::of(&command) {
                     self.checks.ledger.on_handed(node, &handed, self.nodes.now);
                     if self.kernel.check {
                         self.kernel.scratch.handed.push((node, handed));
                     }
                 }
-                (id, Input::Command(*command))
+                self.run(node, id, ProcessInput::Command(command));
+                return Some(id);
             }
             Work::Connected(connection) => self.connected(node, cause, connection)?,
             Work::Greet(connection) => {
@@ -324,9 +325,8 @@ impl World {
                 let id = self.begin(EventKind::PeerGone, node, cause, connection.0);
                 (id, Input::PeerGone { connection })
             }
-            Work::Start => unreachable!("a process start is never put in an inbox"),
         };
-        self.run(node, id, input);
+        self.run(node, id, ProcessInput::Other(input));
         Some(id)
     }
 
@@ -393,7 +393,7 @@ impl World {
         let life = slot.life;
         let id = self.begin(EventKind::Start, node, cause, life);
         self.life_event(id, node, LifeEvent::Started, None);
-        self.run(node, id, Input::Start);
+        self.run(node, id, ProcessInput::Other(Input::Start));
         id
     }
 
@@ -419,13 +419,13 @@ impl World {
     }
 
     /// Lets a process handle one input to completion, and applies the effects, such as sent messages.
-    fn run(&mut self, node: NodeId, id: EventId, input: Input) {
+    fn run(&mut self, node: NodeId, id: EventId, input: ProcessInput) {
         let index = usize::from(node.0);
         let now = self.nodes.now;
         let Kernel { scheduler, machines, scratch, step_cost, probe, changes, .. } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
-        let woken = matches!(input, Input::Wake);
+        let woken = matches!(input, ProcessInput::Other(Input::Wake));
         let wall = machine.clock.read(now);
         machine.disk.set_now(now);
         machine.disk.set_wall_clock(wall);
@@ -604,17 +604,17 @@ fn collect_changed_replicas(scratch: &mut crate::engine::kernel::Scratch, node: 
 }
 
 impl Process {
-    /// Passes one input to the process's `step` function, whatever the kind of process.
+    /// Passes one input to the process, whatever its kind.
     #[inline]
-    fn step(&mut self, input: Input, env: &mut Env<'_>) {
+    fn step(&mut self, input: ProcessInput, env: &mut Env<'_>) {
         match self {
-            Process::ZooKeeper(zookeeper) => zookeeper.step(input, env),
-            Process::Broker(broker) => broker.step(input, env),
-            Process::Controller(server) => server.step(input, env),
-            Process::Producer(producer) => producer.step(input, env),
-            Process::Consumer(consumer) => consumer.step(input, env),
-            Process::Operator(operator) => operator.step(input, env),
-            Process::Custom(custom) => custom.step(input, env),
+            Process::ZooKeeper(zookeeper) => input.pass_to(zookeeper, env),
+            Process::Broker(broker) => input.pass_to(&mut **broker, env),
+            Process::Controller(server) => input.pass_to(&mut **server, env),
+            Process::Producer(producer) => input.pass_to(&mut **producer, env),
+            Process::Consumer(consumer) => input.pass_to(&mut **consumer, env),
+            Process::Operator(operator) => input.pass_to(&mut **operator, env),
+            Process::Custom(custom) => input.pass_to(&mut **custom, env),
         }
     }
 

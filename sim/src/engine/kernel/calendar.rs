@@ -5,14 +5,13 @@
 //! own cursor into the list.
 
 use crate::engine::kernel::queue::Key;
-use kafka::command::Command;
 use kafka::ids::NodeId;
 use std::sync::Arc;
 
 /// The commands that are scheduled for nodes, in the order in which they will run.
-#[derive(Clone, Default)]
-pub struct Calendar {
-    entries: Arc<Vec<Entry>>,
+#[derive(Clone)]
+pub(crate) struct Calendar<C> {
+    entries: Arc<Vec<Entry<C>>>,
     /// The index of the next command to run. The commands before it have already been removed with `pop`.
     done: usize,
     /// The sort key of the next scheduled command, which determines when the command runs. `None` if no command is
@@ -21,15 +20,21 @@ pub struct Calendar {
 }
 
 #[derive(Clone)]
-struct Entry {
+struct Entry<C> {
     key: Key,
     node: NodeId,
-    command: Option<Command>,
+    command: Option<C>,
 }
 
-impl Calendar {
+impl<C> Default for Calendar<C> {
+    fn default() -> Self {
+        Calendar { entries: Arc::default(), done: 0, next: None }
+    }
+}
+
+impl<C: Clone> Calendar<C> {
     /// Schedules a command for a node. Adding commands in time order is cheapest.
-    pub fn add(&mut self, key: Key, node: NodeId, command: Command) {
+    pub fn add(&mut self, key: Key, node: NodeId, command: C) {
         let entries = Arc::make_mut(&mut self.entries);
         if self.done == entries.len() {
             entries.clear();
@@ -55,7 +60,7 @@ impl Calendar {
     /// Removes and returns the next command that is scheduled for a node. Clones of a simulation share one list of
     /// scheduled commands. While the list is shared, this method copies the command instead of moving it out of the
     /// list.
-    pub fn pop(&mut self) -> Option<(NodeId, Command)> {
+    pub fn pop(&mut self) -> Option<(NodeId, C)> {
         self.next?;
         let taken = match Arc::get_mut(&mut self.entries) {
             Some(entries) => {
@@ -79,10 +84,11 @@ impl Calendar {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kafka::command::NodeCommand;
     use kafka::time::Time;
 
-    fn command(node: u16) -> Command {
-        Command::ExpireSession(NodeId(node))
+    fn command(node: u16) -> NodeCommand {
+        NodeCommand::ExpireSession(NodeId(node))
     }
 
     #[test]
@@ -93,7 +99,7 @@ mod tests {
         }
         assert_eq!(calendar.pop().map(|(node, _)| node), Some(NodeId(1)));
         let mut fork = calendar.clone();
-        let rest = |calendar: &mut Calendar| -> Vec<u16> {
+        let rest = |calendar: &mut Calendar<NodeCommand>| -> Vec<u16> {
             std::iter::from_fn(|| calendar.pop()).map(|(node, _)| node.0).collect()
         };
         assert_eq!(rest(&mut calendar), [3, 0, 2]);

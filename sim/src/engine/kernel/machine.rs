@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// A simulated machine that runs one process.
 #[derive(Clone)]
-pub struct Machine {
+pub(crate) struct Machine {
     /// The machine's simulated process, such as a broker, in its initial state. Every restart starts from a copy of it.
     pub pristine: Arc<Process>,
     /// The machine's disk.

@@ -40,7 +40,7 @@ use calendar::Calendar;
 use changes::Changes;
 use entropy::{Domain, Entropy, mix};
 use hash::RunningHash;
-use kafka::command::{Command, Delivery};
+use kafka::command::{Delivery, NodeCommand};
 use kafka::ids::{ConnectionId, NodeId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::node::Effect;
@@ -120,7 +120,7 @@ pub(crate) struct Scratch {
 
 /// An entry of the event queue.
 #[derive(Clone, Debug)]
-pub enum Pending {
+pub(crate) enum Pending {
     /// A packet in flight.
     Packet {
         /// The simulated TCP connection on which the packet is in flight.
@@ -135,19 +135,19 @@ pub enum Pending {
     /// A node starts for the first time.
     Start(NodeId),
     /// A command for a node.
-    Command(NodeId, Box<Command>),
+    Command(NodeId, Box<NodeCommand>),
 }
 
 /// Holds all future events of the simulation, and decides their order.
 #[derive(Clone)]
-pub struct Scheduler {
+pub(crate) struct Scheduler {
     /// The queue of future simulation events: packet arrivals, commands, node starts and connection timeouts. Each
     /// entry has the id of the event that caused it.
     pub queue: Queue<(EventId, Pending)>,
     /// The time at which each node next needs the CPU.
     pub turns: Turns,
     /// The commands to nodes that were scheduled in advance, such as a workload's `send()` calls.
-    pub calendar: Calendar,
+    pub calendar: Calendar<NodeCommand>,
     /// The source of all random values in the run.
     pub entropy: Entropy,
     /// True if the run's seed is 0. That seed turns off network jitter and the random time offsets of periodic tasks.
@@ -155,9 +155,34 @@ pub struct Scheduler {
     /// The id of the simulation event that is being handled. Every event that is scheduled in the meantime records this
     /// id as its cause.
     pub cause: EventId,
+    order: Order,
+}
+
+/// Decides the order of events that are scheduled for the same time.
+#[derive(Clone, Default)]
+pub(crate) struct Order {
     /// Whether simultaneous events are ordered at random.
-    draw_ties: bool,
+    pub is_random: bool,
+    /// The number of keys created so far.
     sequence: u64,
+}
+
+impl Order {
+    /// See [`Scheduler::tie`].
+    #[inline]
+    pub fn tie(&self, entropy: &Entropy, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
+        if !self.is_random {
+            return 0;
+        }
+        mix(entropy.at(Domain::Tie, from, to, at) ^ about) as u16
+    }
+
+    /// See [`Scheduler::key`].
+    #[inline]
+    pub fn key(&mut self, at: Time, tie: u16) -> Key {
+        self.sequence += 1;
+        Key::new(at, tie, self.sequence)
+    }
 }
 
 impl Scheduler {
@@ -170,15 +195,14 @@ impl Scheduler {
             entropy: Entropy::new(seed),
             calm: seed == 0,
             cause: EventId::default(),
-            draw_ties: false,
-            sequence: 0,
+            order: Order::default(),
         }
     }
 
     /// From now on, events that are scheduled for the same virtual time are handled in a random order. The run's seed
     /// determines that order.
     pub fn draw_ties(&mut self) {
-        self.draw_ties = true;
+        self.order.is_random = true;
     }
 
     /// Replaces the run's seed. All random values from now on are derived from the new seed.
@@ -193,18 +217,14 @@ impl Scheduler {
     /// For a packet, the arguments are its sender, its receiver, its send time and its connection id (`about`).
     #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
-        if !self.draw_ties {
-            return 0;
-        }
-        mix(self.entropy.at(Domain::Tie, from, to, at) ^ about) as u16
+        self.order.tie(&self.entropy, from, to, at, about)
     }
 
     /// Returns the key that sets a new event's position in the event queue. Events are sorted by the time `at`, then by
     /// the tie-breaker `tie`, and then in the order of their creation.
     #[inline]
     pub fn key(&mut self, at: Time, tie: u16) -> Key {
-        self.sequence += 1;
-        Key::new(at, tie, self.sequence)
+        self.order.key(at, tie)
     }
 
     /// Adds an entry to the event queue.

@@ -5,7 +5,7 @@
 //! has since closed that connection.
 
 use crate::base::facts::EventId;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{CallId, ConnectionId};
 use kafka::messages::zookeeper::WatchEvent;
 use kafka::messages::{Request, Response};
@@ -14,11 +14,9 @@ use kafka::time::Time;
 
 /// An input that a process must handle, such as a request, a response or a command.
 #[derive(Clone, Debug)]
-pub enum Work {
-    /// The first input of a simulated process, which tells the process to start.
-    Start,
+pub(crate) enum Work {
     /// A command from an application or an operator.
-    Command(Box<Command>),
+    Command(Box<NodeCommand>),
     /// A request has arrived at a simulated process, which must handle it.
     Request {
         /// The handle that the receiving process uses to send its response to this request.
@@ -64,7 +62,7 @@ pub enum Work {
 
 /// An entry in a process's inbox, which is the queue of inputs that the process has yet to handle.
 #[derive(Clone, Debug)]
-pub struct Item {
+pub(crate) struct Item {
     /// The time at which this input, such as a request or a command, arrived at the process.
     pub at: Time,
     /// The simulation event that caused this input to the process.

@@ -244,10 +244,8 @@ impl Server {
     }
 
     /// Applies the broker's current settings. As in Kafka, removing a network thread closes its connections.
-    fn configure(&mut self, config: &ThreadConfig) {
-        if self.config == *config {
-            return;
-        }
+    #[cold]
+    fn reconfigure(&mut self, config: &ThreadConfig) {
         self.config = config.clone();
         self.processors.resize(config.network_threads, self.now);
         self.handlers.resize(config.io_threads, self.now);

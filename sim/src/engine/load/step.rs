@@ -62,7 +62,9 @@ impl Server {
     #[inline(never)]
     pub fn after_step(&mut self, step: Step<'_>, now: Time) -> Delays {
         self.now = now;
-        self.configure(step.broker.threads());
+        if self.config != *step.broker.threads() {
+            self.reconfigure(step.broker.threads());
+        }
         let was_serving = std::mem::replace(&mut self.is_serving, step.broker.is_serving());
         let is_loading = !(was_serving && self.is_serving);
         let thread = std::mem::take(&mut self.stepping);

@@ -13,7 +13,7 @@ use kafka::time::Time;
 
 /// The outcome of a packet that reached a machine.
 #[derive(Debug)]
-pub enum Arrival {
+pub(crate) enum Arrival {
     /// The packet is for the process on this node. The `Work` item holds the packet, and must still be added to the
     /// process's inbox.
     For(NodeId, Work),

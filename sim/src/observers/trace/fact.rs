@@ -14,6 +14,7 @@ use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use kafka::node::{ChannelEvent, ExitReason};
 use kafka::note::Note;
+use std::fmt::Debug;
 
 impl MessageEvent {
     /// Returns the lowest level of detail at which the run's output shows this network event.
@@ -59,6 +60,12 @@ impl Fact<'_> {
     }
 }
 
+/// Returns the printed line for a command that a node receives, or `None` if effects are not being recorded.
+pub(super) fn word_command(command: &dyn Debug, scene: &Scene<'_>) -> Option<Wording> {
+    scene.if_recorded(Zoom::Effects)?;
+    Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
+}
+
 /// Returns the printed line for a trace event. Returns `None` if the event has no line at the level of detail that is
 /// being recorded.
 pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
@@ -82,10 +89,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
                 _ => message_lines::response(response, scene.names, era),
             })
         }
-        Fact::Command(command) => {
-            scene.if_recorded(Zoom::Effects)?;
-            Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
-        }
+        Fact::Command(command) => word_command(command, scene),
         Fact::Waits(Wait { what: awaited_event, partition, why: reason }) => {
             let of = partition.filter(|_| scene.many);
             let wording = lines::plain(Zoom::Story, format!("waits for {awaited_event}: {reason}"));

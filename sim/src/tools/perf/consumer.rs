@@ -3,7 +3,8 @@
 use super::costs::ClientCosts;
 use super::cpu::Cpu;
 use super::network_thread::{Event, NetworkThread};
-use kafka::command::{Command, Delivery, MemberCommand};
+use crate::base::nodes::ProcessInput;
+use kafka::command::{Delivery, MemberCommand, NodeCommand};
 use kafka::consumer::Consumer;
 use kafka::consumer::rebalance_event::RebalanceEvent;
 use kafka::ids::Topic;
@@ -25,7 +26,7 @@ pub(super) struct ConsumerTool {
 impl ConsumerTool {
     pub fn new(consumer: Consumer, topic: Topic, wanted: u64, costs: ClientCosts, cpu: Cpu) -> ConsumerTool {
         let mut network = NetworkThread::new(costs, false);
-        network.receive(Input::Command(Command::Member(MemberCommand::Subscribe(vec![topic]))), cpu.now);
+        network.submit(NodeCommand::Member(MemberCommand::Subscribe(vec![topic])));
         ConsumerTool { consumer, wanted, cpu, network, received: 0, has_joined: false }
     }
 
@@ -59,7 +60,7 @@ impl Node for ConsumerTool {
                 }
                 None if !is_woken && self.deadline().is_some_and(|due| due <= env.now) => {
                     is_woken = true;
-                    self.network.step(&mut self.consumer, Input::Wake, env);
+                    self.network.step(&mut self.consumer, ProcessInput::Other(Input::Wake), env);
                 }
                 Some(Event::Closed) | None => return,
             }

@@ -5,9 +5,10 @@
 
 use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
+use crate::base::nodes::ProcessInput;
 use crate::engine::disk::blank;
 use crate::engine::load::{Size, request_size};
-use kafka::command::Delivery;
+use kafka::command::{Delivery, NodeCommand};
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, NodeId};
 use kafka::log::batch::RecordSet;
@@ -85,7 +86,7 @@ struct InFlight {
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a client has only one task")]
 enum Task {
-    Read(Input),
+    Read(ProcessInput),
     Write(Effect),
 }
 
@@ -93,7 +94,7 @@ enum Task {
 #[allow(clippy::large_enum_variant, reason = "a value is matched at once, and never stored")]
 pub(super) enum Event {
     /// The thread has read this input, and the Kafka client must now handle it.
-    Input(Input),
+    Input(ProcessInput),
     /// The Kafka client reports this result to the application.
     Result(Delivery),
     /// The Kafka client has closed.
@@ -106,7 +107,7 @@ pub(super) struct NetworkThread {
     costs: ClientCosts,
     /// Whether the records of Produce requests are replaced by zeros, which take no memory in the brokers' logs.
     blanks_records: bool,
-    inputs: VecDeque<Input>,
+    inputs: VecDeque<ProcessInput>,
     /// The effects of the Kafka client that are not yet carried out.
     effects: VecDeque<Effect>,
     task: Option<Task>,
@@ -167,8 +168,13 @@ impl NetworkThread {
             }
         }
         if !matches!(input, Input::Wake) {
-            self.inputs.push_back(input);
+            self.inputs.push_back(ProcessInput::Other(input));
         }
+    }
+
+    /// Queues a command from the application.
+    pub fn submit(&mut self, command: NodeCommand) {
+        self.inputs.push_back(command.into());
     }
 
     /// Returns whether the thread has no work, and is not blocked by a full socket buffer.
@@ -177,9 +183,9 @@ impl NetworkThread {
     }
 
     /// Lets the Kafka client handle an input, and queues its effects.
-    pub fn step(&mut self, client: &mut impl Node, input: Input, env: &mut Env<'_>) {
+    pub fn step(&mut self, client: &mut impl Node, input: ProcessInput, env: &mut Env<'_>) {
         let earlier = env.effects.len();
-        client.step(input, env);
+        input.pass_to(client, env);
         self.effects.extend(env.effects.drain(earlier..));
     }
 
@@ -220,14 +226,18 @@ impl NetworkThread {
                 let bytes = body.partitions.iter().map(|(_, records)| records.size()).sum();
                 produce.request / 2 + produce.of(Size { bytes, ..request_size(request) })
             }
-            Task::Read(Input::Answer { answer: Ok(Response::Fetch(response)), .. }) => {
+            Task::Read(ProcessInput::Other(Input::Answer {
+                answer: Ok(Response::Fetch(response)), ..
+            })) => {
                 let batches = || response.partitions.iter().flat_map(|partition| &partition.records);
                 let bytes = batches().map(|batch| batch.size()).sum();
                 let records = batches().map(|batch| batch.header.records_count.max(1) as u64).sum();
                 fetch.request / 2
                     + fetch.of(Size { partitions: response.partitions.len() as u64, bytes, records })
             }
-            Task::Write(Effect::Send { .. }) | Task::Read(Input::Answer { .. }) => produce.request / 2,
+            Task::Write(Effect::Send { .. }) | Task::Read(ProcessInput::Other(Input::Answer { .. })) => {
+                produce.request / 2
+            }
             _ => 0,
         }
     }

@@ -8,8 +8,9 @@ use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
 use super::latency::Latencies;
 use super::network_thread::{Event, NetworkThread};
+use crate::base::nodes::ProcessInput;
 use bytes::Bytes;
-use kafka::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
+use kafka::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId};
 use kafka::ids::Topic;
 use kafka::node::{Effect, Env, Input, Node};
 use kafka::producer::Producer;
@@ -167,8 +168,9 @@ impl ProducerTool {
         self.next_id += waiting.count;
         self.passed.insert(first, waiting);
         let records = (first..self.next_id).map(record).collect();
-        let command = Command::ProduceEach { first: SendId(first), topic, records };
-        self.network.step(&mut self.producer, Input::Command(command), env);
+        let command =
+            NodeCommand::ProduceEach { first: SendId(first), topic, records, timestamps: Vec::new() };
+        self.network.step(&mut self.producer, command.into(), env);
         true
     }
 
@@ -215,11 +217,11 @@ impl ProducerTool {
                 None if self.send_waiting(env) => {}
                 None if self.next_id == self.workload.records && !self.is_closing => {
                     self.is_closing = true;
-                    self.network.step(&mut self.producer, Input::Command(Command::ShutDown), env);
+                    self.network.step(&mut self.producer, NodeCommand::ShutDown.into(), env);
                 }
                 None if !is_woken && self.producer.deadline().is_some_and(|due| due <= env.now) => {
                     is_woken = true;
-                    self.network.step(&mut self.producer, Input::Wake, env);
+                    self.network.step(&mut self.producer, ProcessInput::Other(Input::Wake), env);
                 }
                 None => return,
             }

@@ -5,7 +5,7 @@ use crate::base::nodes::Status;
 use crate::scenarios::observe::Look;
 use crate::simulation::World;
 use kafka::broker::view::Role;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
 
@@ -65,7 +65,7 @@ pub(super) fn measure(mut world: World) -> Restarts {
         .and_then(|detection| Some(detection + time_until_all(&mut killed, &led, has_leader)?));
     let unclean_start = detection.and_then(|_| start(&mut killed));
     drop(killed);
-    world.command(node, Command::ShutDown);
+    world.submit(node, NodeCommand::ShutDown);
     let shutdown = time_until(&mut world, |world| world.nodes.slot(node).status == Status::Down);
     // From Kafka 4.0 on, a broker cannot register until the session of its previous process has expired.
     let expired = world.now() + detection.unwrap_or_default() + HEARTBEAT_MARGIN;

@@ -16,7 +16,7 @@ use crate::engine::load::Usage;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::started_cluster;
 use crate::simulation::World;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{NodeId, Topic};
 use kafka::log::compression::CompressionType;
 use kafka::messages::ApiKey;
@@ -299,7 +299,7 @@ impl<'a> Driver<'a> {
             [("retention.bytes", retention), ("segment.bytes", segment), ("file.delete.delay.ms", 0)];
         let settings = settings.map(|(name, value)| (name.to_owned(), Some(value.to_string()))).into();
         let operator = self.world.nodes.find("operator").expect("a scenario has an operator");
-        self.world.command(operator, Command::AlterTopicConfig { topic: Topic::new(TOPIC), settings });
+        self.world.submit(operator, NodeCommand::AlterTopicConfig { topic: Topic::new(TOPIC), settings });
         Ok(())
     }
 

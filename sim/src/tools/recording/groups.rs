@@ -11,7 +11,7 @@ use super::reader::At;
 use crate::scenarios::observe::Look;
 use crate::scenarios::source::Found;
 use crate::simulation::World;
-use kafka::command::{Command, MemberCommand};
+use kafka::command::{MemberCommand, NodeCommand};
 use kafka::consumer::application::{Commits, Processing};
 use kafka::group::metadata::GroupState;
 use kafka::ids::{Topic, TopicPartition};
@@ -52,7 +52,7 @@ impl Player<'_> {
         self.world.restart(node);
         let processing = Processing { commits: Commits::AfterWork, ..Processing::default() };
         for command in [MemberCommand::Process(processing), MemberCommand::Subscribe(vec![topic])] {
-            self.world.command(node, Command::Member(command));
+            self.world.submit(node, NodeCommand::Member(command));
         }
     }
 
@@ -70,7 +70,7 @@ impl Player<'_> {
     /// Closes a member's consumer and stops its process.
     pub(super) fn leave(&mut self, member: &str) {
         if let Some(node) = self.world.nodes.find(&node_name(member)) {
-            self.world.command(node, Command::Member(MemberCommand::Close));
+            self.world.submit(node, NodeCommand::Member(MemberCommand::Close));
             self.run_for(LEAVING);
             self.world.kill(node);
         }

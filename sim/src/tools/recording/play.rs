@@ -22,7 +22,7 @@ use crate::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Si
 use crate::scenarios::observe::Look;
 use crate::scenarios::run::exceptions;
 use crate::simulation::{RunOptions, World};
-use kafka::command::{ClientError, Command, Delivery, OperatorError, Placement};
+use kafka::command::{ClientError, Delivery, NodeCommand, OperatorError, Placement};
 use kafka::ids::{BrokerId, NodeId, Offset};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
@@ -151,7 +151,7 @@ impl<'a> Player<'a> {
 
     pub(super) fn shut_down(&mut self, brokers: &[i32]) {
         for broker in brokers {
-            self.world.command(self.broker(*broker), Command::ShutDown);
+            self.world.submit(self.broker(*broker), NodeCommand::ShutDown);
         }
         let down =
             |player: &Player<'_>| brokers.iter().all(|id| !Look(&player.world).runs(player.broker(*id)));
@@ -325,11 +325,11 @@ impl<'a> Player<'a> {
         }
     }
 
-    pub(super) fn operate(&mut self, command: Command) {
+    pub(super) fn operate(&mut self, command: NodeCommand) {
         if !self.recording.controllers.is_empty() {
             self.choose_operator();
         }
-        self.world.command(self.operator, command);
+        self.world.submit(self.operator, command);
         let until = self.world.now() + PATIENCE;
         while self.world.step(until).is_some() {
             self.collect_results();
@@ -350,7 +350,7 @@ fn waits(operation: &Operation) -> bool {
 }
 
 /// Converts a recorded admin operation into a command for the simulated admin client.
-fn command(operation: &Operation) -> Command {
+fn command(operation: &Operation) -> NodeCommand {
     match operation {
         Operation::CreateTopic { topic, assignment, settings } => {
             let assigned = |lists: &Vec<Vec<i32>>| {
@@ -365,22 +365,26 @@ fn command(operation: &Operation) -> Command {
                     Placement::Counted { partitions: *partitions, replication_factor: *factor }
                 }
             };
-            Command::CreateTopic { topic: *topic, placement, settings: settings.iter().cloned().collect() }
+            NodeCommand::CreateTopic {
+                topic: *topic,
+                placement,
+                settings: settings.iter().cloned().collect(),
+            }
         }
         Operation::Set(topic, settings) => {
-            Command::AlterTopicConfig { topic: *topic, settings: settings.iter().cloned().collect() }
+            NodeCommand::AlterTopicConfig { topic: *topic, settings: settings.iter().cloned().collect() }
         }
-        Operation::ElectPreferred(partitions) => Command::ElectPreferredLeaders(partitions.clone()),
-        Operation::DeleteZnode(path) => Command::DeleteZnode(path.clone()),
-        Operation::DeleteTopic(topic) => Command::DeleteTopic(*topic),
-        Operation::ElectUnclean(partitions) => Command::ElectUncleanLeaders(partitions.clone()),
+        Operation::ElectPreferred(partitions) => NodeCommand::ElectPreferredLeaders(partitions.clone()),
+        Operation::DeleteZnode(path) => NodeCommand::DeleteZnode(path.clone()),
+        Operation::DeleteTopic(topic) => NodeCommand::DeleteTopic(*topic),
+        Operation::ElectUnclean(partitions) => NodeCommand::ElectUncleanLeaders(partitions.clone()),
         Operation::Reassign(targets) if targets.values().all(Option::is_none) => {
-            Command::CancelReassignments(targets.keys().copied().collect())
+            NodeCommand::CancelReassignments(targets.keys().copied().collect())
         }
         Operation::Reassign(targets) => {
             let ids = |list: &Vec<i32>| list.iter().map(|id| BrokerId(*id)).collect();
             let targets = targets.iter().filter_map(|(of, list)| Some((*of, ids(list.as_ref()?))));
-            Command::ReassignPartitions(targets.collect())
+            NodeCommand::ReassignPartitions(targets.collect())
         }
         other => unreachable!("{other:?} is not an admin operation"),
     }

@@ -7,7 +7,7 @@ use crate::base::nodes::Process;
 use crate::scenarios::observe::Look;
 use crate::scenarios::run::exceptions;
 use bytes::Bytes;
-use kafka::command::{Command, Delivery, ProducerRecord, SendId, StartAt};
+use kafka::command::{Delivery, NodeCommand, ProducerRecord, SendId, StartAt};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
 use std::sync::Arc;
@@ -48,7 +48,10 @@ impl Player<'_> {
         let mine = SendId(self.sends);
         let value = Bytes::copy_from_slice(value.as_bytes());
         let record = ProducerRecord { key: None, value: Some(value), headers: Vec::new() };
-        self.world.command(node, Command::Produce { send: mine, partition, records: vec![record] });
+        self.world.submit(
+            node,
+            NodeCommand::Produce { send: mine, partition, records: vec![record], timestamp: None },
+        );
         let until = self.world.now() + PATIENCE;
         while self.world.step(until).is_some() {
             for (_, delivery) in self.world.deliveries() {
@@ -72,7 +75,7 @@ impl Player<'_> {
         const PATIENT: Micros = Micros::from_millis(3000);
         self.world.kill(self.reader);
         self.world.restart(self.reader);
-        self.world.command(self.reader, Command::Assign(vec![(of, StartAt::Earliest)]));
+        self.world.submit(self.reader, NodeCommand::Assign(vec![(of, StartAt::Earliest)]));
         let mut values = Vec::new();
         let mut until = self.world.now() + PATIENT;
         while self.world.step(until).is_some() {

@@ -20,7 +20,7 @@ use crate::base::nodes::{Process, Status};
 use crate::scenarios::observe::Look;
 use crate::simulation::{RunOptions, World};
 use kafka::admin::Operator;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
 
@@ -107,12 +107,12 @@ impl<'a> Player<'a> {
     }
 
     /// Returns the command for an operation that adds or removes a voter, or `None` for other operations.
-    pub(super) fn voter_change(&self, operation: &Operation) -> Option<Command> {
+    pub(super) fn voter_change(&self, operation: &Operation) -> Option<NodeCommand> {
         let look = Look(&self.world);
         Some(match operation {
-            Operation::AddVoter(id) => Command::AddVoter(look.as_voter(self.broker(*id))),
+            Operation::AddVoter(id) => NodeCommand::AddVoter(look.as_voter(self.broker(*id))),
             Operation::RemoveVoter(id) => {
-                Command::RemoveVoter(BrokerId(*id), look.listed_directory(BrokerId(*id)))
+                NodeCommand::RemoveVoter(BrokerId(*id), look.listed_directory(BrokerId(*id)))
             }
             _ => return None,
         })

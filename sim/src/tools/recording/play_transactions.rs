@@ -27,7 +27,7 @@ use crate::scenarios::run::internal_topics::{InternalTopic, of_groups, of_transa
 use crate::simulation::World;
 use bytes::Bytes;
 use kafka::command::{
-    Command, Delivery, Placement, ProducerRecord, SendId, StartAt, TransactionCall, TransactionCommand,
+    Delivery, NodeCommand, Placement, ProducerRecord, SendId, StartAt, TransactionCall, TransactionCommand,
 };
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
@@ -122,7 +122,7 @@ impl Player<'_> {
             let replicas = std::iter::once(&leader).chain(others).take(replicas.max(1) as usize);
             let replicas = replicas.map(|id| BrokerId(*id)).collect();
             let assigned = ReplicaAssignment { replicas, ..ReplicaAssignment::default() };
-            self.operate(Command::CreateTopic {
+            self.operate(NodeCommand::CreateTopic {
                 topic: Topic::new(name),
                 placement: Placement::Assigned(BTreeMap::from([(0, assigned)])),
                 settings: settings.into_iter().collect(),
@@ -311,7 +311,7 @@ impl Player<'_> {
         let node = self.watched.producers[by];
         let asked = Asked::Call(node, command.call());
         self.watched.open.insert(asked, None);
-        self.world.command(node, Command::Transaction(command));
+        self.world.submit(node, NodeCommand::Transaction(command));
         vec![asked]
     }
 
@@ -321,7 +321,10 @@ impl Player<'_> {
         let value = Some(Bytes::copy_from_slice(value.as_bytes()));
         let records = vec![ProducerRecord { key: None, value, headers: Vec::new() }];
         self.watched.open.insert(Asked::Send(send), None);
-        self.world.command(self.watched.producers[by], Command::Produce { send, partition, records });
+        self.world.submit(
+            self.watched.producers[by],
+            NodeCommand::Produce { send, partition, records, timestamp: None },
+        );
         Asked::Send(send)
     }
 
@@ -396,7 +399,7 @@ fn read(world: &World) -> BTreeMap<(String, TopicPartition), ReaderShown> {
         for (node, _) in readers {
             world.kill(node);
             world.restart(node);
-            world.command(node, Command::Assign(partitions.iter().map(|of| (*of, start)).collect()));
+            world.submit(node, NodeCommand::Assign(partitions.iter().map(|of| (*of, start)).collect()));
         }
         let mut until = world.now() + READING;
         while world.step(until).is_some() {

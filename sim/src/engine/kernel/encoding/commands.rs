@@ -2,61 +2,71 @@
 
 use super::{brokers, groups, head, option_bytes, quorum, topic, topic_partition, transactions, with_id};
 use crate::engine::kernel::hash::RunningHash;
-use kafka::command::{Command, Placement, ProducerRecord, StartAt};
+use kafka::command::{MemberCommand, NodeCommand, Placement, ProducerRecord, StartAt, TransactionCommand};
 use kafka::ids::{BrokerId, Topic, TopicPartition};
+use kafka::time::Timestamp;
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
 
+/// The bytes that precede a record's timestamp in the hash input.
+const TIMESTAMP_TAG: &[u8] = b"\0timestamp";
+
 #[inline]
-fn record(hash: &mut RunningHash, record: &ProducerRecord) {
+fn record(hash: &mut RunningHash, record: &ProducerRecord, timestamp: Option<Timestamp>) {
     option_bytes(hash, record.key.as_deref());
     option_bytes(hash, record.value.as_deref());
-    hash.put(record.headers.len() as u64);
+    hash.put(record.headers.len() as u64 + u64::from(timestamp.is_some()));
     for (name, value) in &record.headers {
         hash.put_bytes(name.as_bytes());
         option_bytes(hash, value.as_deref());
     }
+    if let Some(timestamp) = timestamp {
+        hash.put_bytes(TIMESTAMP_TAG);
+        option_bytes(hash, Some(&timestamp.0.to_be_bytes()));
+    }
 }
 
-/// Hashes a command.
-pub fn command(hash: &mut RunningHash, command: &Command) {
+/// Hashes a command. A command without an encoding of its own is hashed by its `Debug` text.
+pub fn command(hash: &mut RunningHash, command: &NodeCommand) {
     if hash.is_mute() {
         return;
     }
     match command {
-        Command::ShutDown => head(hash, 1, 0, 0),
-        Command::ExpireSession(node) => head(hash, 2, 0, usize::from(node.0)),
-        Command::Produce { send, partition, records } => {
+        NodeCommand::ShutDown => head(hash, 1, 0, 0),
+        NodeCommand::ExpireSession(node) => head(hash, 2, 0, usize::from(node.0)),
+        NodeCommand::Produce { send, partition, records, timestamp } => {
             head(hash, 3, 0, records.len());
             hash.put(send.0);
             topic_partition(hash, *partition);
-            records.iter().for_each(|one| record(hash, one));
+            records.iter().for_each(|one| record(hash, one, *timestamp));
         }
-        Command::ProduceEach { first, topic, records } => {
+        NodeCommand::ProduceEach { first, topic, records, timestamps } => {
             head(hash, 40, 0, records.len());
             hash.put(first.0);
             hash.put_bytes(topic.name().as_bytes());
-            records.iter().for_each(|one| record(hash, one));
+            for (index, one) in records.iter().enumerate() {
+                record(hash, one, timestamps.get(index).copied().flatten());
+            }
         }
-        Command::Transaction(command) => transactions::command(hash, command),
-        Command::Assign(partitions) => {
+        NodeCommand::Transaction(command) => transactions::command(hash, command),
+        NodeCommand::Assign(partitions) => {
             head(hash, 4, 0, partitions.len());
             for (partition, start) in partitions {
                 topic_partition(hash, *partition);
                 start_at(hash, *start);
             }
         }
-        Command::Seek(partition, start) => {
+        NodeCommand::Seek(partition, start) => {
             head(hash, 5, 0, 0);
             topic_partition(hash, *partition);
             start_at(hash, *start);
         }
-        Command::Member(command) => groups::command(hash, command),
-        Command::CreateTopic { topic: name, placement, settings } => {
+        NodeCommand::Member(command) => groups::command(hash, command),
+        NodeCommand::CreateTopic { topic: name, placement, settings } => {
             head(hash, 6, 0, settings.len());
             new_topic(hash, *name, placement, settings);
         }
-        Command::AlterTopicConfig { topic: name, settings } => {
+        NodeCommand::AlterTopicConfig { topic: name, settings } => {
             head(hash, 7, 0, settings.len());
             topic(hash, *name);
             for (name, value) in settings {
@@ -64,25 +74,25 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
                 option_bytes(hash, value.as_ref().map(|value| value.as_bytes()));
             }
         }
-        Command::ElectPreferredLeaders(partitions) => of_partitions(hash, 8, partitions),
-        Command::ReassignPartitions(partitions) => {
+        NodeCommand::ElectPreferredLeaders(partitions) => of_partitions(hash, 8, partitions),
+        NodeCommand::ReassignPartitions(partitions) => {
             head(hash, 9, 0, partitions.len());
             for (partition, replicas) in partitions {
                 topic_partition(hash, *partition);
                 brokers(hash, replicas);
             }
         }
-        Command::AbortTransaction(partition) => of_partitions(hash, 26, &[*partition]),
-        Command::DescribeProducers(partition) => of_partitions(hash, 61, &[*partition]),
-        Command::DescribeTransaction(id) => {
+        NodeCommand::AbortTransaction(partition) => of_partitions(hash, 26, &[*partition]),
+        NodeCommand::DescribeProducers(partition) => of_partitions(hash, 61, &[*partition]),
+        NodeCommand::DescribeTransaction(id) => {
             head(hash, 65, 0, 0);
             hash.put_bytes(id.as_bytes());
         }
-        Command::ListTransactions => head(hash, 66, 0, 0),
-        Command::ElectUncleanLeaders(partitions) => of_partitions(hash, 21, partitions),
-        Command::CancelReassignments(partitions) => of_partitions(hash, 22, partitions),
-        Command::ListReassignments => head(hash, 23, 0, 0),
-        Command::AlterBrokerConfig { broker, settings } => {
+        NodeCommand::ListTransactions => head(hash, 66, 0, 0),
+        NodeCommand::ElectUncleanLeaders(partitions) => of_partitions(hash, 21, partitions),
+        NodeCommand::CancelReassignments(partitions) => of_partitions(hash, 22, partitions),
+        NodeCommand::ListReassignments => head(hash, 23, 0, 0),
+        NodeCommand::AlterBrokerConfig { broker, settings } => {
             head(hash, 24, 0, settings.len());
             hash.put_two(broker.map_or(BrokerId::NONE, |(id, _)| id).0, 0);
             for (name, value) in settings {
@@ -90,33 +100,33 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
                 option_bytes(hash, value.as_ref().map(|value| value.as_bytes()));
             }
         }
-        Command::DeleteZnode(path) => {
+        NodeCommand::DeleteZnode(path) => {
             head(hash, 10, 0, 0);
             hash.put_bytes(path.as_bytes());
         }
-        Command::UpdateFeature { feature, level, upgrade_type } => {
+        NodeCommand::UpdateFeature { feature, level, upgrade_type } => {
             head(hash, 14, *upgrade_type as u8, 0);
             hash.put_bytes(feature.as_bytes());
             hash.put(*level as u64);
         }
-        Command::AddVoter(voter) => {
+        NodeCommand::AddVoter(voter) => {
             head(hash, 15, 0, 0);
             quorum::voter(hash, voter);
         }
-        Command::RemoveVoter(voter, directory) => {
+        NodeCommand::RemoveVoter(voter, directory) => {
             head(hash, 16, 0, 0);
             with_id(hash, *voter, directory.0);
         }
-        Command::DeleteTopic(name) => {
+        NodeCommand::DeleteTopic(name) => {
             head(hash, 13, 0, 0);
             topic(hash, *name);
         }
-        Command::DeleteRecords { partition, before } => {
+        NodeCommand::DeleteRecords { partition, before } => {
             head(hash, 12, 0, 0);
             topic_partition(hash, *partition);
             hash.put(before.0 as u64);
         }
-        Command::AddPartitions { topic: name, partitions, assignment } => {
+        NodeCommand::AddPartitions { topic: name, partitions, assignment } => {
             head(hash, 11, u8::from(assignment.is_some()), assignment.as_ref().map_or(0, Vec::len));
             topic(hash, *name);
             hash.put(*partitions as u64);
@@ -125,6 +135,18 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
                 replicas.iter().for_each(|broker| hash.put(broker.0 as u64));
             }
         }
+        // The hash covers the other arguments of the next five commands through the requests that the node then sends.
+        NodeCommand::CommitPrepared(_) => transactions::command(hash, &TransactionCommand::Commit),
+        NodeCommand::SetApplication(behaviour) => {
+            groups::command(hash, &MemberCommand::Process(behaviour.processing));
+        }
+        NodeCommand::MoveReplica { .. } => head(hash, 9, 0, 0),
+        NodeCommand::AlterClientQuotas(_) => {
+            head(hash, 24, 0, 0);
+            hash.put_two(BrokerId::NONE.0, 0);
+        }
+        NodeCommand::UnregisterBroker(_) => head(hash, 22, 0, 0),
+        other => hash.put_bytes(format!("{other:?}").as_bytes()),
     }
 }
 

@@ -1,12 +1,17 @@
 //! Selects the events that get a line in the timeline of a cluster with real clients. These are the events that an
 //! application can notice. The steps of the replication and controller protocols that lead to them are left out.
+//!
+//! Commands get a line only in the story of a scenario, at the highest level of detail.
 
 use super::live::shortened;
-use super::{Fact, MessageEvent};
-use crate::observers::trace::fact::word;
+use super::{Fact, Known, MessageEvent, Moment, Recorder, line};
+use crate::base::facts::EventId;
+use crate::observers::trace::fact::{word, word_command};
+use crate::observers::trace::kept::Kept;
 use crate::observers::trace::layout::offset_range;
 use crate::observers::trace::lines::{Scene, Wording, isr, plain};
 use crate::observers::trace::{Zoom, group_lines, transaction_lines};
+use kafka::command::NodeCommand;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
@@ -79,6 +84,34 @@ fn selected(text: String, similar: Similar) -> Option<Selected> {
 fn as_usual(fact: &Fact<'_>, scene: &Scene<'_>, similar: impl FnOnce() -> Similar) -> Option<Selected> {
     let wording = word(fact, scene).filter(|wording| wording.zoom == Zoom::Story)?;
     Some(Selected { wording, similar: Some(similar()) })
+}
+
+impl Recorder {
+    /// Adds a command that `node` is about to handle to the story.
+    pub(crate) fn record_command(
+        &mut self,
+        event: EventId,
+        cause: EventId,
+        node: NodeId,
+        command: &NodeCommand,
+        Known { nodes, ledger }: Known<'_>,
+    ) {
+        if self.is_live() || !self.telling {
+            return;
+        }
+        let (at, before) = (nodes.now, EventId(event.0.saturating_sub(1)));
+        self.add_timer_moves(at);
+        if self.tables.are_due(at) {
+            self.draw();
+        }
+        self.aside = None;
+        let (many, closest) = (self.lanes.many(before, nodes), self.closest);
+        let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
+        let Some(wording) = word_command(command, &scene) else { return };
+        let lanes = self.lanes.draw(before, nodes);
+        let line = line(Moment { at, event, cause }, Kept::of_command(command), wording, lanes, &scene);
+        self.add(line, None);
+    }
 }
 
 impl Leaders {
