@@ -242,8 +242,8 @@ pub enum Effect {
     /// Report a result or an event to the simulated application or operator, for example that a producer's `send()` has
     /// completed.
     Deliver(Delivery),
-    /// Report a trace event to the simulator. The simulator can print the event, or wait until it occurs. The
-    /// simulator's correctness checks never read trace events.
+    /// Report a note to the simulator. The simulator can print the event, or wait until it occurs. The simulator's
+    /// correctness checks never read notes.
     Note(Box<Note>),
     /// Exit the node's process. Its in-memory state is lost and its connections close. Unflushed writes stay in the
     /// operating system's page cache.
@@ -321,8 +321,8 @@ pub struct Env<'a> {
     /// The partitions that the simulator must run its correctness checks on after the current event. The node adds a
     /// partition when the log, role, high watermark or ISR of its replica changes. The list may contain duplicates.
     pub marks: &'a mut Vec<TopicPartition>,
-    /// Whether the simulator collects the trace events that nodes report. A node must behave identically whether this
-    /// flag is true or false.
+    /// Whether the simulator collects the notes that nodes report. A node must behave identically whether this flag is
+    /// true or false.
     pub notes_wanted: bool,
 }
 
@@ -343,8 +343,7 @@ impl Env<'_> {
         self.effects.push(Effect::Reply { to, response });
     }
 
-    /// Reports a trace event to the simulator. The closure that builds the event runs only if the simulator collects
-    /// trace events.
+    /// Reports a note to the simulator. The closure that builds the event runs only if the simulator collects notes.
     #[inline]
     pub fn note(&mut self, note: impl FnOnce() -> Note) {
         if self.notes_wanted {
@@ -355,11 +354,11 @@ impl Env<'_> {
     /// Evaluates a decision that depends on the node's Kafka release, and returns `decision(rule)`.
     ///
     /// Some behaviours differ between Kafka releases, and `rule` is the variant of one such behaviour that this node
-    /// uses. If the variant of another release would give a different result, this function reports a trace event to
-    /// show that the release affected the outcome.
+    /// uses. If the variant of another release would give a different result, this function reports a note to show that
+    /// the release affected the outcome.
     ///
-    /// If the caller reports a trace event of its own, it should not use this function. It should evaluate `rule`
-    /// directly, and name the variant in its event with a [`Decided`].
+    /// If the caller reports a note of its own, it should not use this function. It should evaluate `rule` directly,
+    /// and name the variant in its event with a [`Decided`].
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {
@@ -372,8 +371,8 @@ impl Env<'_> {
         own
     }
 
-    /// Builds a trace event and reports it to the simulator. This function is never inlined, so that the code that
-    /// builds trace events stays out of the hot path.
+    /// Builds a note and reports it to the simulator. This function is never inlined, so that the code that builds
+    /// notes stays out of the hot path.
     #[cold]
     #[inline(never)]
     fn take_note(&mut self, note: impl FnOnce() -> Note) {

@@ -216,12 +216,12 @@ impl AtLeader {
         let partition = self.partition;
         match response {
             Response::DeleteRecords(answer) => {
-                let told = answer.partitions.iter().find(|(told, _)| *told == partition);
-                told.map_or(Err(KafkaError::UnknownServerError), |(_, told)| told.map(|_| true))
+                let entry = answer.partitions.iter().find(|(of, _)| *of == partition);
+                entry.map_or(Err(KafkaError::UnknownServerError), |(_, result)| result.map(|_| true))
             }
             Response::DescribeProducers(answer) => {
-                let told = answer.partitions.into_iter().find(|(told, _)| *told == partition);
-                let producers = told.map_or(Err(KafkaError::UnknownServerError), |(_, told)| told)?;
+                let entry = answer.partitions.into_iter().find(|(of, _)| *of == partition);
+                let producers = entry.map_or(Err(KafkaError::UnknownServerError), |(_, result)| result)?;
                 if matches!(self.work, Work::Describe) {
                     self.printed = Some(Delivery::ProducersDescribed(partition, producers));
                     return Ok(true);
@@ -248,14 +248,14 @@ impl AtLeader {
     }
 
     fn leader(&self, answer: &MetadataResponse) -> Result<NodeId, KafkaError> {
-        let topic = answer.topics.iter().find(|told| told.topic == self.partition.topic);
-        let partitions = match topic.map(|told| &told.partitions) {
+        let topic = answer.topics.iter().find(|entry| entry.topic == self.partition.topic);
+        let partitions = match topic.map(|entry| &entry.partitions) {
             None => return Err(KafkaError::UnknownTopicOrPartition),
             Some(Err(error)) => return Err(*error),
             Some(Ok(partitions)) => partitions,
         };
-        let told = partitions.iter().find(|told| told.partition == self.partition.partition);
-        let leader = told.and_then(|told| told.leader).ok_or(KafkaError::LeaderNotAvailable)?;
+        let entry = partitions.iter().find(|entry| entry.partition == self.partition.partition);
+        let leader = entry.and_then(|entry| entry.leader).ok_or(KafkaError::LeaderNotAvailable)?;
         let node = answer.brokers.iter().find(|(broker, _)| *broker == leader);
         node.map(|(_, node)| *node).ok_or(KafkaError::LeaderNotAvailable)
     }

@@ -338,11 +338,11 @@ impl Operator {
         let lost: Vec<_> = std::iter::from_fn(|| self.client.next_lost()).collect();
         if let Running::OfBrokers(tool) = &mut self.running {
             lost.into_iter().for_each(|call| tool.on_lost(call));
-            if let Some(told) = answer.and_then(|(call, response)| tool.on_response(call, response)) {
+            if let Some(result) = answer.and_then(|(call, response)| tool.on_response(call, response)) {
                 if let Some(printed) = tool.printed() {
                     env.push(Effect::Deliver(printed));
                 }
-                return self.end(told, env);
+                return self.end(result, env);
             }
         }
         self.run_broker_tool(env);
@@ -353,19 +353,19 @@ impl Operator {
         if let Running::OfBrokers(tool) = &mut self.running {
             match tool.proceed(&mut self.client, &self.brokers, &self.era, env) {
                 Progress::Waits(until) => self.wake_at = until,
-                Progress::Done(told) => self.end(told, env),
+                Progress::Done(result) => self.end(result, env),
             }
         }
     }
 
-    fn end(&mut self, told: Result<(), OperatorError>, env: &mut Env<'_>) {
+    fn end(&mut self, result: Result<(), OperatorError>, env: &mut Env<'_>) {
         self.running = Running::Nothing;
         self.wake_at = Time::NEVER;
-        env.push(Effect::Deliver(Delivery::Done(told)));
+        env.push(Effect::Deliver(Delivery::Done(result)));
     }
 
     fn run(&mut self, mut tool: Tool, outcome: Outcome, env: &mut Env<'_>) {
-        let told = match tool.proceed(outcome, &self.era, env.entropy) {
+        let result = match tool.proceed(outcome, &self.era, env.entropy) {
             Ok(Next::Ask(ops)) => {
                 let ticket = self.session.submit(SessionUser::Operator, ops, env);
                 self.running = Running::OfZooKeeper(ticket, tool);
@@ -374,7 +374,7 @@ impl Operator {
             Ok(Next::Done) => Ok(()),
             Err(refusal) => Err(refusal),
         };
-        env.push(Effect::Deliver(Delivery::Done(told)));
+        env.push(Effect::Deliver(Delivery::Done(result)));
     }
 }
 

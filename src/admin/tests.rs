@@ -39,8 +39,8 @@ impl Tools {
     fn run(&mut self, command: Command) -> Result<(), OperatorError> {
         self.0.command(0, command);
         self.0.advance(Micros::ZERO);
-        let told = std::mem::take(&mut self.0.deliveries);
-        match &told[..] {
+        let reported = std::mem::take(&mut self.0.deliveries);
+        match &reported[..] {
             [(0, Delivery::Done(result))] => result.clone(),
             other => panic!("expected exactly one result: {other:?}"),
         }
@@ -388,9 +388,9 @@ fn commands_wait_for_each_other_and_for_zookeeper() {
     assert!(tools.0.deliveries.is_empty());
     tools.0.cut.clear();
     tools.0.advance(Micros::from_millis(3_000));
-    let told: Vec<bool> =
-        tools.0.deliveries.iter().map(|(_, told)| matches!(told, Delivery::Done(Ok(())))).collect();
-    assert_eq!(told, [true, false, true]);
+    let reported: Vec<bool> =
+        tools.0.deliveries.iter().map(|(_, reported)| matches!(reported, Delivery::Done(Ok(())))).collect();
+    assert_eq!(reported, [true, false, true]);
 }
 
 #[test]
@@ -443,8 +443,8 @@ fn a_tool_that_cannot_reach_a_broker_gives_up() {
         tools.0.advance(Micros::from_millis(seconds * 1000 - 1));
         assert!(tools.0.deliveries.is_empty(), "{release}");
         tools.0.advance(Micros::from_millis(1));
-        let told = std::mem::take(&mut tools.0.deliveries);
-        let [(0, Delivery::Done(Err(refusal)))] = &told[..] else { panic!("{release}: {told:?}") };
+        let reported = std::mem::take(&mut tools.0.deliveries);
+        let [(0, Delivery::Done(Err(refusal)))] = &reported[..] else { panic!("{release}: {reported:?}") };
         assert_eq!(refusal.error, KafkaError::RequestTimedOut, "{release}");
         assert_eq!(tools.run(counted("orders", 1, 1)), Ok(()), "{release}: the next tool works");
     }

@@ -161,8 +161,8 @@ impl Application {
     }
 
     /// Adds the records that `poll` has returned to the application's unprocessed records.
-    pub fn take(&mut self, portion: RecordRange) {
-        self.work.add(portion);
+    pub fn take(&mut self, range: RecordRange) {
+        self.work.add(range);
     }
 
     /// Starts the application's next step after `poll` has returned records. Returns true if that step is to commit the
@@ -278,7 +278,7 @@ impl Application {
 mod tests {
     use super::*;
 
-    fn portion(count: i64) -> RecordRange {
+    fn range(count: i64) -> RecordRange {
         RecordRange { partition: TopicPartition::new("t", 0), from: Offset(0), to: Offset(count) }
     }
 
@@ -287,11 +287,11 @@ mod tests {
         let commits = Commits::AfterWork;
         let processing = Processing { per_record: Micros(10), commits, threads: 2, ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
-        application.take(portion(3));
+        application.take(range(3));
         assert!(!application.on_records(Time(0)));
         assert_eq!(application.doing, Doing::Works { until: Time(0) }, "it has handed them over");
         assert_eq!(application.on_work_done(Time(0)), None, "nothing is done yet");
-        assert_eq!(application.done(Time(10)), [portion(2)]);
+        assert_eq!(application.done(Time(10)), [range(2)]);
         assert_eq!(application.commits_up_to(TopicPartition::new("t", 0)), Some(Offset(2)));
         assert_eq!(application.on_work_done(Time(10)), Some(Commits::AfterWork));
     }
@@ -306,14 +306,14 @@ mod tests {
         ] {
             let processing = Processing { per_record: Micros(10), commits, ..Processing::default() };
             let mut application = Application::new(processing, Time(100));
-            application.take(portion(3));
+            application.take(range(3));
             assert_eq!(application.on_records(Time(100)), first, "{commits:?}");
             if first {
                 application.on_committed(Time(105));
             }
             let until = if first { Time(135) } else { Time(130) };
             assert_eq!(application.doing, Doing::Works { until }, "{commits:?}");
-            assert_eq!(application.done(until), [portion(3)], "{commits:?}");
+            assert_eq!(application.done(until), [range(3)], "{commits:?}");
             assert_eq!(application.on_work_done(until), after, "{commits:?}");
             application.on_committed(until);
             assert_eq!(application.doing, Doing::Polls { until: until + POLL_TIMEOUT }, "{commits:?}");
@@ -325,19 +325,19 @@ mod tests {
     fn new_processing_settings_apply_to_records_that_are_not_started() {
         let processing = Processing { per_record: Micros(1000), ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
-        application.take(portion(5));
+        application.take(range(5));
         application.on_records(Time(0));
         assert_eq!(application.doing, Doing::Works { until: Time(5000) });
         application.change(Processing { per_record: Micros(10), ..processing }, Time(500));
         assert_eq!(application.doing, Doing::Works { until: Time(1040) });
-        assert_eq!(application.done(Time(1040)), [portion(5)]);
+        assert_eq!(application.done(Time(1040)), [range(5)]);
     }
 
     #[test]
     fn an_application_that_stops_polling_finishes_its_records_first() {
         let processing = Processing { per_record: Micros(10), ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
-        application.take(portion(1));
+        application.take(range(1));
         application.on_records(Time(0));
         application.set_polling(false, Time(5));
         assert_eq!(application.doing, Doing::Works { until: Time(10) });

@@ -93,11 +93,11 @@ mod tests {
         aborted: &[(i64, i64)],
         mut batches: Vec<RecordBatch>,
     ) -> Vec<(Vec<i64>, i64)> {
-        let told = |(first, producer_id): &(i64, i64)| AbortedTransaction {
+        let transaction = |(first, producer_id): &(i64, i64)| AbortedTransaction {
             first_offset: Offset(*first),
             producer_id: *producer_id,
         };
-        let mut isolation = Isolation::new(level, aborted.iter().map(told).collect());
+        let mut isolation = Isolation::new(level, aborted.iter().map(transaction).collect());
         let mut runs = Vec::new();
         while let Some((given, last)) = isolation.take_next(&mut batches) {
             let offsets = given.iter().map(|batch| batch.header.base_offset.0).collect();

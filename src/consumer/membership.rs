@@ -111,7 +111,7 @@ pub struct Membership {
     /// Whether the consumer assigns partitions manually, and uses the group only for offsets.
     is_alone: bool,
     /// Whether the last coordinator lookup was made for an asynchronous commit or an auto-commit.
-    looked_to_commit: bool,
+    looked_up_to_commit: bool,
     waiting: Option<Waiting>,
     rejoin_needed: bool,
     /// The subscribed topics in the member's last JoinGroup request.
@@ -155,7 +155,7 @@ impl Membership {
             coordinator: None,
             finds_coordinator: false,
             is_alone: false,
-            looked_to_commit: false,
+            looked_up_to_commit: false,
             waiting: None,
             rejoin_needed: true,
             joined: topics.clone(),
@@ -365,7 +365,7 @@ impl Membership {
         if self.coordinator.is_some() || self.finds_coordinator || now < self.not_before {
             return None;
         }
-        (self.finds_coordinator, self.looked_to_commit) = (true, false);
+        (self.finds_coordinator, self.looked_up_to_commit) = (true, false);
         Some(FindCoordinatorRequest::of_group(&self.settings.group).into())
     }
 
@@ -373,11 +373,11 @@ impl Membership {
     /// commit. In some Kafka releases, a consumer with manually assigned partitions skips this lookup (see
     /// `lone-coordinator` in `src/rules`).
     pub fn look_to_commit(&mut self, now: Time) -> Option<Request> {
-        if self.is_alone && !self.era.rules.lone_coordinator.looks(self.looked_to_commit) {
+        if self.is_alone && !self.era.rules.lone_coordinator.looks(self.looked_up_to_commit) {
             return None;
         }
         let request = self.look_for_coordinator(now);
-        self.looked_to_commit |= request.is_some();
+        self.looked_up_to_commit |= request.is_some();
         request
     }
 

@@ -110,8 +110,8 @@ impl World {
                 self.deliver(ordinal, response);
             }
             for member in 0..self.members.len() {
-                let told = self.members[member].take_events();
-                self.events.extend(told.into_iter().map(|event| (member, event)));
+                let reported = self.members[member].take_events();
+                self.events.extend(reported.into_iter().map(|event| (member, event)));
             }
             self.check_owners();
             if quiet {
@@ -219,9 +219,9 @@ fn a_member_that_exceeds_the_poll_interval_leaves_and_notices_at_its_next_poll()
         // Check that the member that left the group gives up its partitions as soon as it calls `poll` again.
         world.members[0].assigned.clear();
         world.turn();
-        let told = world.events.iter().find(|(member, _)| *member == 1).map(|(_, event)| event.clone());
+        let reported = world.events.iter().find(|(member, _)| *member == 1).map(|(_, event)| event.clone());
         let expected = if lost { RebalanceEvent::Lost(owned) } else { RebalanceEvent::Revoked(owned) };
-        assert_eq!(told, Some(expected), "{release}");
+        assert_eq!(reported, Some(expected), "{release}");
     }
 }
 

@@ -245,8 +245,8 @@ impl Consumer {
     /// Returns whether a record has thrown an exception, which changes what the application does next.
     #[inline]
     fn report_processed(&mut self, env: &mut Env<'_>) -> bool {
-        for portion in self.member_mut().application.done(env.now) {
-            env.push(Effect::Deliver(Delivery::Worked(portion)));
+        for range in self.member_mut().application.done(env.now) {
+            env.push(Effect::Deliver(Delivery::Worked(range)));
         }
         let Some(exception) = self.member_mut().application.take_exception(env.now) else { return false };
         let (partition, offset, then) = (exception.partition, exception.offset, exception.then);

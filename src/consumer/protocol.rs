@@ -257,10 +257,10 @@ mod tests {
     fn an_assignment_keeps_the_order_within_a_topic() {
         let assigned = ["b-1", "a-2", "b-0"].map(|name| TopicPartition::parse(name).expect("a partition"));
         let read = |release| read_assignment(&write_assignment(&assigned, 0, &era(release))).expect("one");
-        let told =
+        let text =
             |read: Vec<TopicPartition>| read.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-        assert_eq!(told(read("3.0.0")), "b-1 b-0 a-2");
-        assert_eq!(told(read("2.8.1")), "a-2 b-1 b-0", "a map of two letters is in their order");
+        assert_eq!(text(read("3.0.0")), "b-1 b-0 a-2");
+        assert_eq!(text(read("2.8.1")), "a-2 b-1 b-0", "a map of two letters is in their order");
         assert_eq!(read_assignment(&Bytes::new()), Err(Malformed));
     }
 }

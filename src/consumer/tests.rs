@@ -98,11 +98,11 @@ fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
 /// Test helper that removes and returns the record ranges that `poll` has returned so far. Each range is (partition
 /// number, first offset, the consumer's new position).
 fn polled(bench: &mut ConsumerBench) -> Vec<(i32, i64, i64)> {
-    let told = bench.delivered.drain(..).map(|delivery| match delivery {
+    let reported = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Polled { partition, from, position, .. } => (partition.partition, from.0, position.0),
         other => panic!("not polled: {other:?}"),
     });
-    told.collect()
+    reported.collect()
 }
 
 fn listed(bench: &mut ConsumerBench, sent: &Sent, offset: i64) {

@@ -40,12 +40,10 @@ fn time_of(variation: Option<(Micros, u64)>, shortest: Micros, of: TopicPartitio
 
 impl Work {
     /// Queues records that `poll` has returned.
-    pub fn add(&mut self, portion: RecordRange) {
+    pub fn add(&mut self, range: RecordRange) {
         match self.waits.back_mut() {
-            Some(last) if last.partition == portion.partition && last.to == portion.from => {
-                last.to = portion.to
-            }
-            _ => self.waits.push_back(portion),
+            Some(last) if last.partition == range.partition && last.to == range.from => last.to = range.to,
+            _ => self.waits.push_back(range),
         }
     }
 
@@ -53,11 +51,11 @@ impl Work {
     /// and takes the duration `each` per record.
     pub fn begin(&mut self, at: Time, each: Micros, threads: usize) {
         while self.busy.len() < threads {
-            let Some(portion) = self.waits.front_mut() else { return };
-            let until = at + time_of(self.variation, each, portion.partition, portion.from);
-            self.busy.push(Busy { until, partition: portion.partition, offset: portion.from });
-            portion.from.0 += 1;
-            if portion.from >= portion.to {
+            let Some(range) = self.waits.front_mut() else { return };
+            let until = at + time_of(self.variation, each, range.partition, range.from);
+            self.busy.push(Busy { until, partition: range.partition, offset: range.from });
+            range.from.0 += 1;
+            if range.from >= range.to {
                 self.waits.pop_front();
             }
         }
@@ -68,11 +66,9 @@ impl Work {
     #[inline]
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<RecordRange> {
         let mut done: Vec<RecordRange> = Vec::new();
-        let mut add = |portion: RecordRange| match done.last_mut() {
-            Some(last) if last.partition == portion.partition && last.to == portion.from => {
-                last.to = portion.to
-            }
-            _ => done.push(portion),
+        let mut add = |range: RecordRange| match done.last_mut() {
+            Some(last) if last.partition == range.partition && last.to == range.from => last.to = range.to,
+            _ => done.push(range),
         };
         while let Some(index) = self.first_done().filter(|index| self.busy[*index].until <= now) {
             let Busy { until, partition, offset } = self.busy.remove(index);
@@ -87,7 +83,7 @@ impl Work {
                 // once.
                 self.waits
                     .drain(..)
-                    .for_each(|portion| add(RecordRange { to: portion.to.max(portion.from + 1), ..portion }));
+                    .for_each(|range| add(RecordRange { to: range.to.max(range.from + 1), ..range }));
             }
             self.begin(until, each, threads);
         }
@@ -113,7 +109,7 @@ impl Work {
                 self.waits.iter().flat_map(|it| (it.from.0..it.to.0).map(|at| (it.partition, Offset(at))));
             return records.fold(begun, |end, (of, offset)| end + time_of(self.variation, each, of, offset));
         }
-        let left: i64 = self.waits.iter().map(|portion| portion.to - portion.from).sum();
+        let left: i64 = self.waits.iter().map(|range| range.to - range.from).sum();
         begun + Micros(each.0 * left.unsigned_abs())
     }
 
@@ -126,8 +122,8 @@ impl Work {
     /// Returns the offset of a partition's first unprocessed record.
     pub fn first_undone(&self, partition: TopicPartition) -> Option<Offset> {
         let busy = self.busy.iter().filter(|busy| busy.partition == partition).map(|busy| busy.offset);
-        let waits = self.waits.iter().filter(|portion| portion.partition == partition);
-        busy.chain(waits.map(|portion| portion.from)).min()
+        let waits = self.waits.iter().filter(|range| range.partition == partition);
+        busy.chain(waits.map(|range| range.from)).min()
     }
 }
 
@@ -138,29 +134,29 @@ pub use crate::compat::names::Portion;
 mod tests {
     use super::*;
 
-    fn portion(from: i64, to: i64) -> RecordRange {
+    fn range(from: i64, to: i64) -> RecordRange {
         RecordRange { partition: TopicPartition::new("t", 0), from: Offset(from), to: Offset(to) }
     }
 
     #[test]
     fn one_thread_does_one_record_after_the_other() {
         let mut work = Work::default();
-        work.add(portion(5, 8));
+        work.add(range(5, 8));
         work.begin(Time(100), Micros(10), 1);
         assert_eq!(work.next_done_at(), Time(110));
         assert_eq!(work.ends_at(Time(100), Micros(10)), Time(130));
         assert_eq!(work.ends_at(Time(105), Micros(1)), Time(112), "the others are quicker");
         assert_eq!(work.done(Time(109), Micros(10), 1), []);
-        assert_eq!(work.done(Time(125), Micros(10), 1), [portion(5, 7)]);
+        assert_eq!(work.done(Time(125), Micros(10), 1), [range(5, 7)]);
         assert_eq!(work.first_undone(TopicPartition::new("t", 0)), Some(Offset(7)));
-        assert_eq!(work.done(Time(130), Micros(10), 1), [portion(7, 8)]);
+        assert_eq!(work.done(Time(130), Micros(10), 1), [range(7, 8)]);
         assert_eq!(work.next_done_at(), Time::NEVER);
     }
 
     #[test]
     fn varying_times_stay_in_their_range_and_add_up_to_the_end_of_the_work() {
         let mut work = Work { variation: Some((Micros(1000), 7)), ..Work::default() };
-        work.add(portion(0, 200));
+        work.add(range(0, 200));
         work.begin(Time(0), Micros(10), 1);
         let (end, mut now, mut times) = (work.ends_at(Time(0), Micros(10)), Time(0), BTreeSet::new());
         while work.next_done_at() != Time::NEVER {
@@ -175,12 +171,12 @@ mod tests {
     #[test]
     fn several_threads_overtake_each_other() {
         let mut work = Work::default();
-        work.add(portion(0, 4));
+        work.add(range(0, 4));
         // In this test, the first record takes 100 µs to process and each of the others takes 10 µs.
         work.begin(Time(0), Micros(100), 1);
         work.begin(Time(0), Micros(10), 2);
-        assert_eq!(work.done(Time(30), Micros(10), 2), [portion(1, 4)]);
+        assert_eq!(work.done(Time(30), Micros(10), 2), [range(1, 4)]);
         assert_eq!(work.first_undone(TopicPartition::new("t", 0)), Some(Offset(0)));
-        assert_eq!(work.done(Time(100), Micros(10), 2), [portion(0, 1)]);
+        assert_eq!(work.done(Time(100), Micros(10), 2), [range(0, 1)]);
     }
 }

@@ -62,8 +62,7 @@ pub struct ProducerBatch {
     /// against the `retries` setting.
     pub splits: u16,
     /// Whether the producer has wrongly stopped tracking this in-flight batch, because it mistook the batch for an
-    /// expired batch with the same sequence number. Only some Kafka releases have this bug (the behaviour named
-    /// `same-sequence`).
+    /// expired batch with the same sequence number. Only some Kafka releases have this bug (rule `same-sequence`).
     pub is_forgotten: bool,
     /// The batch's previous CRCs. The CRC changes whenever the producer gives the batch a new sequence number, and a
     /// broker's log may still contain a copy of the batch with a previous CRC.

@@ -134,9 +134,9 @@ fn a_send_that_fails_before_partitioning_reports_no_partition() {
     let mut bench = producer("2.8", &[("max.block.ms", "1000")]);
     send_anywhere(&mut bench, 1, None);
     bench.advance(1000);
-    let told = bench.delivered.pop_front().expect("it gave up");
-    let crate::command::Delivery::Failed { partition, may_have_been_appended, .. } = told else {
-        panic!("{told:?}")
+    let reported = bench.delivered.pop_front().expect("it gave up");
+    let crate::command::Delivery::Failed { partition, may_have_been_appended, .. } = reported else {
+        panic!("{reported:?}")
     };
     assert_eq!((partition.is_known(), partition.to_string()), (false, "orders".to_owned()));
     assert!(!may_have_been_appended);

@@ -3,7 +3,7 @@
 //! 1. The application calls `close()` after its last `send()` or transactional call has returned. Later `send()` calls
 //!    fail.
 //! 2. `linger.ms` is ignored, and the sender runs until every batch is acknowledged or has failed.
-//! 3. From Kafka 2.3 on, an open transaction is aborted (the release-dependent behaviour `closing-producer`).
+//! 3. From Kafka 2.3 on, an open transaction is aborted (rule `closing-producer`).
 //! 4. The process exits.
 
 use super::Producer;

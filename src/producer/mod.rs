@@ -297,7 +297,7 @@ impl Producer {
     }
 
     /// Returns whether `send()` would hang forever for these records. Some Kafka releases loop forever while choosing a
-    /// partition if `batch.size` is 0 (the behaviour named `empty-batch-size`).
+    /// partition if `batch.size` is 0 (rule `empty-batch-size`).
     fn never_returns(&self, to: TopicPartition, records: &[ProducerRecord]) -> bool {
         let hangs = self.empty_batch_size.never_returns(self.config.batch_size);
         hangs && self.partitioner.is_free(to, records[0].key.as_deref())

@@ -97,23 +97,23 @@ pub(super) fn respond_from(
 /// Returns the `send()` calls that have been acknowledged since this function was last called, each with its base
 /// offset.
 pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
-    let told = bench.delivered.drain(..).map(|delivery| match delivery {
+    let reported = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Acked { send, base_offset, .. } => (send.0, base_offset.map(|offset| offset.0)),
         other => panic!("not acked: {other:?}"),
     });
-    told.collect()
+    reported.collect()
 }
 
 /// Returns the `send()` calls that have failed since this function was last called. Each entry has the id of the call,
 /// the error, and whether the records may be in the log.
 pub(super) fn failed(bench: &mut ProducerBench) -> Vec<(u64, ClientError, bool)> {
-    let told = bench.delivered.drain(..).map(|delivery| match delivery {
+    let reported = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Failed { send, error, may_have_been_appended, .. } => {
             (send.0, error, may_have_been_appended)
         }
         other => panic!("not failed: {other:?}"),
     });
-    told.collect()
+    reported.collect()
 }
 
 #[test]
@@ -405,7 +405,7 @@ fn a_send_of_several_batches_is_reported_once() {
 fn older_metadata_is_accepted_only_before_2_2() {
     let leader_after = |release: &str| {
         let mut bench = connected(release, &[("retries", "0")]);
-        let mut told_not_leader = |number: u64, leader: i32, epoch: i32| {
+        let mut reply_not_leader = |number: u64, leader: i32, epoch: i32| {
             send(&mut bench, number, 0);
             let sent = bench.take(ApiKey::Produce);
             respond(&mut bench, &sent, &[Err(KafkaError::NotLeaderOrFollower)]);
@@ -413,9 +413,9 @@ fn older_metadata_is_accepted_only_before_2_2() {
             bench.answer_metadata(&[1, 2], &[(Some(leader), epoch)]);
             sent.to
         };
-        told_not_leader(1, 2, 5);
-        assert_eq!(told_not_leader(2, 1, 4), NodeId(2));
-        told_not_leader(3, 2, 5)
+        reply_not_leader(1, 2, 5);
+        assert_eq!(reply_not_leader(2, 1, 4), NodeId(2));
+        reply_not_leader(3, 2, 5)
     };
     assert_eq!(leader_after("2.1"), NodeId(1));
     assert_eq!(leader_after("2.2"), NodeId(2));

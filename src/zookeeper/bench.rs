@@ -68,7 +68,7 @@ impl<N: Node> Bench<N> {
         for client in 0..bench.nodes.len() {
             bench.step_client(client, Input::Start);
         }
-        bench.settle();
+        bench.run_until_idle();
         bench
     }
 
@@ -79,7 +79,7 @@ impl<N: Node> Bench<N> {
     /// Passes an application command to a test node, and delivers all resulting messages.
     pub fn command(&mut self, client: usize, command: Command) {
         self.step_client(client, Input::Command(command));
-        self.settle();
+        self.run_until_idle();
     }
 
     /// Calls the closure `act` on a client node, and delivers all resulting messages.
@@ -87,14 +87,14 @@ impl<N: Node> Bench<N> {
         let result = act(&mut self.nodes[client], &mut self.clients[client]);
         let effects = std::mem::take(&mut self.clients[client].effects);
         self.carry_out(client, effects);
-        self.settle();
+        self.run_until_idle();
         result
     }
 
     /// Expires a test node's ZooKeeper sessions.
     pub fn expire(&mut self, client: usize) {
         self.step_server(Input::Command(Command::ExpireSession(NodeId(client as u16 + 1))));
-        self.settle();
+        self.run_until_idle();
     }
 
     /// Breaks a test node's connection to ZooKeeper.
@@ -108,7 +108,7 @@ impl<N: Node> Bench<N> {
         for connection in open {
             self.break_connection(connection, true);
         }
-        self.settle();
+        self.run_until_idle();
     }
 
     /// Advances the time by `span`, and wakes each node at its deadlines.
@@ -133,7 +133,7 @@ impl<N: Node> Bench<N> {
                     self.step_client(client, Input::Wake);
                 }
             }
-            self.settle();
+            self.run_until_idle();
         }
     }
 
@@ -159,7 +159,7 @@ impl<N: Node> Bench<N> {
             }
         }
         self.carry_out_server(rest);
-        self.settle();
+        self.run_until_idle();
         answer.expect("ZooKeeper responds immediately")
     }
 
@@ -269,7 +269,7 @@ impl<N: Node> Bench<N> {
 
     /// Closes a ZooKeeper connection and notifies both ends. The client is not notified if it closed the connection
     /// itself or is isolated.
-    fn break_connection(&mut self, connection: ConnectionId, tell: bool) {
+    fn break_connection(&mut self, connection: ConnectionId, notify: bool) {
         let it = self.connections.get_mut(&connection).expect("it exists");
         it.open = false;
         let (client, lost) = (it.client, std::mem::take(&mut it.outstanding));
@@ -277,7 +277,7 @@ impl<N: Node> Bench<N> {
             let input = Input::Answer { call, answer: Err(Disconnected) };
             self.queue.push_back(Message::ToClient { client, input });
         }
-        if tell && !self.cut.contains(&client) {
+        if notify && !self.cut.contains(&client) {
             self.channel(client, ChannelEvent::Disconnected);
         }
         if !self.cut.contains(&client) {
@@ -285,7 +285,7 @@ impl<N: Node> Bench<N> {
         }
     }
 
-    fn settle(&mut self) {
+    fn run_until_idle(&mut self) {
         while let Some(message) = self.queue.pop_front() {
             match message {
                 Message::ToServer { client, connection, ordinal, request } => {

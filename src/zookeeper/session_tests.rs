@@ -20,14 +20,14 @@ impl Holder {
         Holder { session: Session::new(Micros::from_millis(timeout), 3), events: Vec::new() }
     }
 
-    fn told(&mut self) -> Vec<SessionEvent> {
+    fn reported(&mut self) -> Vec<SessionEvent> {
         std::mem::take(&mut self.events)
     }
 }
 
 impl Node for Holder {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        let told = match input {
+        let reported = match input {
             Input::Start => {
                 self.session.start(env);
                 Vec::new()
@@ -41,7 +41,7 @@ impl Node for Holder {
             Input::Wake => self.session.on_wake(env),
             other => panic!("{other:?}"),
         };
-        self.events.extend(told);
+        self.events.extend(reported);
     }
 
     fn deadline(&self) -> Option<Time> {
@@ -101,7 +101,7 @@ fn pings_keep_a_session_alive_for_ever() {
     submit(&mut bench, 0, vec![ephemeral("/controller")]);
     bench.advance(MS(300_000));
     assert!(bench.zookeeper.get("/controller").is_some());
-    assert_eq!(bench.nodes[1].told(), [connected(2, true)]);
+    assert_eq!(bench.nodes[1].reported(), [connected(2, true)]);
     assert_eq!(bench.nodes[1].session.id(), Some(SessionId(2)));
 }
 
@@ -112,9 +112,9 @@ fn submissions_are_answered_in_order_each_once() {
     submit(&mut bench, 0, Vec::new());
     submit(&mut bench, 0, vec![watch("/a")]);
     bench.advance(Micros::ZERO);
-    let told = bench.nodes[0].told();
-    assert_eq!(told[0], connected(1, true));
-    let answers = answers(&told);
+    let reported = bench.nodes[0].reported();
+    assert_eq!(reported[0], connected(1, true));
+    let answers = answers(&reported);
     assert_eq!(answers.iter().map(|(ticket, _)| *ticket).collect::<Vec<u64>>(), [0, 1, 2]);
     assert!(matches!(
         answers[0].1[..],
@@ -131,8 +131,8 @@ fn a_multi_that_fails_says_which_operation_and_does_nothing() {
     let multi = |bench: &mut Bench<Holder>, ops| {
         bench
             .with(0, |holder, env| holder.session.submit_multi(SessionUser::Controller, ops, &mut env.env()));
-        let told = bench.nodes[0].told();
-        answers(&told)[0].1.clone()
+        let reported = bench.nodes[0].reported();
+        answers(&reported)[0].1.clone()
     };
     let rest = Err(ZkError::RuntimeInconsistency);
     assert_eq!(
@@ -148,23 +148,23 @@ fn a_multi_that_fails_says_which_operation_and_does_nothing() {
 fn a_lost_connection_keeps_the_session_and_what_was_not_answered_is_sent_again() {
     let mut bench = bench(&[6000]);
     submit(&mut bench, 0, vec![ephemeral("/controller")]);
-    bench.nodes[0].told();
+    bench.nodes[0].reported();
 
     // ZooKeeper executes the next two operations, but the connection breaks before the client gets the responses.
     bench.deaf.insert(0);
     submit(&mut bench, 0, vec![ephemeral("/brokers/ids/1"), exists("/controller")]);
     bench.reset(0);
     bench.deaf.clear();
-    assert_eq!(bench.nodes[0].told(), [SessionEvent::ConnectionLost]);
+    assert_eq!(bench.nodes[0].reported(), [SessionEvent::ConnectionLost]);
     assert!(bench.zookeeper.get("/brokers/ids/1").is_some());
     submit(&mut bench, 0, vec![exists("/later")]);
     bench.advance(MS(999));
-    assert_eq!(bench.nodes[0].told(), [], "the client waits at least a second before it reconnects");
+    assert_eq!(bench.nodes[0].reported(), [], "the client waits at least a second before it reconnects");
 
     bench.advance(MS(1001));
-    let told = bench.nodes[0].told();
-    assert_eq!(told[0], connected(1, false));
-    let answers = answers(&told);
+    let reported = bench.nodes[0].reported();
+    assert_eq!(reported[0], connected(1, false));
+    let answers = answers(&reported);
     assert_eq!(answers.len(), 2);
     assert!(
         matches!(answers[0].1[..], [Err(ZkError::NodeExists), Ok(OpResult::Exists(Some(_)))]),
@@ -183,8 +183,8 @@ fn only_operations_without_an_answer_are_sent_again() {
     bench.answers_left = None;
     bench.reset(0);
     bench.advance(MS(2000));
-    let told = bench.nodes[0].told();
-    let answers = answers(&told);
+    let reported = bench.nodes[0].reported();
+    let answers = answers(&reported);
     assert!(
         matches!(answers[0].1[..], [Ok(OpResult::Created { .. }), Err(ZkError::NodeExists)]),
         "the first operation keeps its result and is not resent: {answers:?}"
@@ -194,16 +194,16 @@ fn only_operations_without_an_answer_are_sent_again() {
 #[test]
 fn silence_for_two_thirds_of_the_timeout_ends_the_connection() {
     let mut bench = bench(&[6000]);
-    bench.nodes[0].told();
+    bench.nodes[0].reported();
     bench.cut.insert(0);
     bench.advance(MS(3999));
-    assert_eq!(bench.nodes[0].told(), []);
+    assert_eq!(bench.nodes[0].reported(), []);
     bench.advance(MS(1));
-    assert_eq!(bench.nodes[0].told(), [SessionEvent::ConnectionLost]);
+    assert_eq!(bench.nodes[0].reported(), [SessionEvent::ConnectionLost]);
     bench.cut.clear();
     bench.advance(MS(2000));
     assert_eq!(
-        bench.nodes[0].told(),
+        bench.nodes[0].reported(),
         [connected(1, false)],
         "the session was last active at time 0, so it expires only at 8 s"
     );
@@ -213,13 +213,13 @@ fn silence_for_two_thirds_of_the_timeout_ends_the_connection() {
 fn expiry_fails_pending_submissions_and_opens_a_new_session() {
     let mut bench = bench(&[4000]);
     submit(&mut bench, 0, vec![ephemeral("/controller"), watch("/brokers/ids")]);
-    bench.nodes[0].told();
+    bench.nodes[0].reported();
     bench.cut.insert(0);
     submit(&mut bench, 0, vec![exists("/a"), exists("/b")]);
     bench.advance(MS(6000));
     submit(&mut bench, 0, vec![exists("/c")]);
     assert_eq!(
-        bench.nodes[0].told(),
+        bench.nodes[0].reported(),
         [SessionEvent::ConnectionLost],
         "an isolated client does not learn of the expiry"
     );
@@ -227,17 +227,17 @@ fn expiry_fails_pending_submissions_and_opens_a_new_session() {
 
     bench.cut.clear();
     bench.advance(MS(4000));
-    let told = bench.nodes[0].told();
+    let reported = bench.nodes[0].reported();
     let gone = Err(ZkError::SessionExpired);
-    assert_eq!(answers(&told), [(1, &vec![gone.clone(); 2]), (2, &vec![gone; 1])]);
-    assert_eq!(told[2..], [SessionEvent::Expired, connected(2, true)]);
+    assert_eq!(answers(&reported), [(1, &vec![gone.clone(); 2]), (2, &vec![gone; 1])]);
+    assert_eq!(reported[2..], [SessionEvent::Expired, connected(2, true)]);
 
     // The watches of the expired session are gone.
     change(&mut bench, ephemeral("/brokers/ids/9"));
     bench.reset(0);
     bench.advance(MS(3000));
-    let told = bench.nodes[0].told();
-    assert_eq!(told, [SessionEvent::ConnectionLost, connected(2, false)]);
+    let reported = bench.nodes[0].reported();
+    assert_eq!(reported, [SessionEvent::ConnectionLost, connected(2, false)]);
 }
 
 #[test]
@@ -245,12 +245,12 @@ fn an_expired_client_is_disconnected_and_learns_of_the_expiry_on_reconnecting() 
     let mut bench = bench(&[30_000, 30_000]);
     submit(&mut bench, 0, vec![ephemeral("/brokers/ids/1")]);
     submit(&mut bench, 1, vec![watch("/brokers/ids")]);
-    bench.nodes.iter_mut().for_each(|node| drop(node.told()));
+    bench.nodes.iter_mut().for_each(|node| drop(node.reported()));
     bench.expire(0);
-    assert_eq!(bench.nodes[0].told(), [SessionEvent::ConnectionLost]);
-    assert_eq!(bench.nodes[1].told(), [fired("/brokers/ids", WatchKind::ChildrenChanged)]);
+    assert_eq!(bench.nodes[0].reported(), [SessionEvent::ConnectionLost]);
+    assert_eq!(bench.nodes[1].reported(), [fired("/brokers/ids", WatchKind::ChildrenChanged)]);
     bench.advance(MS(2000));
-    assert_eq!(bench.nodes[0].told(), [SessionEvent::Expired, connected(3, true)]);
+    assert_eq!(bench.nodes[0].reported(), [SessionEvent::Expired, connected(3, true)]);
 }
 
 #[test]
@@ -263,7 +263,7 @@ fn watches_survive_a_lost_connection_and_fire_for_what_was_missed() {
         0,
         vec![data("/admin"), watch("/brokers/ids"), appear("/controller"), appear("/never")],
     );
-    bench.nodes[0].told();
+    bench.nodes[0].reported();
     bench.cut.insert(0);
     bench.reset(0);
     change(&mut bench, ephemeral("/controller"));
@@ -271,9 +271,9 @@ fn watches_survive_a_lost_connection_and_fire_for_what_was_missed() {
     bench.advance(MS(20_000));
     bench.cut.clear();
     bench.advance(MS(3_000));
-    let told = bench.nodes[0].told();
+    let reported = bench.nodes[0].reported();
     assert_eq!(
-        told,
+        reported,
         [
             SessionEvent::ConnectionLost,
             connected(1, false),
@@ -286,8 +286,8 @@ fn watches_survive_a_lost_connection_and_fire_for_what_was_missed() {
     change(&mut bench, ephemeral("/brokers/ids/8"));
     change(&mut bench, ephemeral("/never"));
     change(&mut bench, Op::SetData { path: "/admin".into(), data: ZnodeData::Empty, version: None });
-    let told = bench.nodes[0].told();
-    assert_eq!(told, [fired("/never", WatchKind::Created), fired("/admin", WatchKind::DataChanged)]);
+    let reported = bench.nodes[0].reported();
+    assert_eq!(reported, [fired("/never", WatchKind::Created), fired("/admin", WatchKind::DataChanged)]);
 }
 
 #[test]
@@ -298,9 +298,9 @@ fn a_closed_session_is_over_at_once() {
         holder.session.submit(SessionUser::Broker, vec![exists("/brokers/ids/1")], &mut env.env());
         holder.session.close(&mut env.env());
     });
-    let told = bench.nodes[0].told();
+    let reported = bench.nodes[0].reported();
     assert!(
-        matches!(answers(&told)[1].1[..], [Ok(OpResult::Exists(Some(_)))]),
+        matches!(answers(&reported)[1].1[..], [Ok(OpResult::Exists(Some(_)))]),
         "an operation submitted before the close gets its result"
     );
     assert!(bench.zookeeper.children("/brokers/ids").is_empty());
@@ -314,9 +314,9 @@ fn a_client_that_cannot_connect_keeps_retrying() {
     late.expire(0);
     late.cut.insert(0);
     late.advance(MS(60_000));
-    assert_eq!(late.nodes[0].told(), [connected(1, true), SessionEvent::ConnectionLost]);
+    assert_eq!(late.nodes[0].reported(), [connected(1, true), SessionEvent::ConnectionLost]);
     late.cut.clear();
     late.advance(MS(2_000));
-    assert_eq!(late.nodes[0].told(), [SessionEvent::Expired, connected(2, true)]);
+    assert_eq!(late.nodes[0].reported(), [SessionEvent::Expired, connected(2, true)]);
     assert_eq!(late.notes.iter().filter(|note| note.name() == "SessionOpened").count(), 2);
 }

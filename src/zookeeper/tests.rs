@@ -448,7 +448,7 @@ fn notes_tell_what_happened_in_order() {
     let mut server = Server::new();
     server.open(1, 4000);
     server.open(2, 40_000);
-    let mut told = |client: u32, op: Op| -> Vec<&'static str> {
+    let mut reported = |client: u32, op: Op| -> Vec<&'static str> {
         let request = Input::Request {
             reply_to: ReplyTo { connection: ConnectionId(client), ordinal: 0 },
             from: NodeId(client as u16),
@@ -457,11 +457,11 @@ fn notes_tell_what_happened_in_order() {
         };
         names(&server.step(request))
     };
-    assert_eq!(told(1, ephemeral("/controller")), ["Created"]);
-    assert_eq!(told(2, Op::GetData { path: "/controller".into(), watch: true }), [""; 0]);
-    assert_eq!(told(1, set("/controller", 1, Some(5))), ["Refused"]);
-    assert_eq!(told(1, set("/controller", 1, None)), ["Changed", "WatchFired"]);
-    assert_eq!(told(2, Op::Exists { path: "/controller".into(), watch: true }), [""; 0]);
+    assert_eq!(reported(1, ephemeral("/controller")), ["Created"]);
+    assert_eq!(reported(2, Op::GetData { path: "/controller".into(), watch: true }), [""; 0]);
+    assert_eq!(reported(1, set("/controller", 1, Some(5))), ["Refused"]);
+    assert_eq!(reported(1, set("/controller", 1, None)), ["Changed", "WatchFired"]);
+    assert_eq!(reported(2, Op::Exists { path: "/controller".into(), watch: true }), [""; 0]);
     let effects = server.at(6000).step(Input::Wake);
     assert_eq!(names(&effects), ["SessionEnded", "Deleted", "WatchFired"]);
     let fired = effects.iter().find_map(|effect| match effect {

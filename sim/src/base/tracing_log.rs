@@ -1,9 +1,9 @@
 //! A debug log of the simulator itself, written with the `tracing` crate. The simulator's event loop (the kernel) and
 //! the simulated network log every event. Timestamps are in virtual time, and each node has its own span.
 //!
-//! Enable the log with `trial --log FILTER`, or with `RUST_LOG` in tests. Logging does not affect a run's printed
-//! timeline, its property checks or its hash. When logging is off, each event costs only one read of a static variable,
-//! and nothing is formatted.
+//! Enable the log with `trial --log FILTER`, or with `RUST_LOG` in tests. Logging does not affect a story, its property
+//! checks or its hash. When logging is off, each event costs only one read of a static variable, and nothing is
+//! formatted.
 //!
 //! | target          | level | what                                              |
 //! |-----------------|-------|---------------------------------------------------|

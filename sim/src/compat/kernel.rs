@@ -50,7 +50,7 @@ impl Scheduler {
     }
 
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
-        self.order.tie(&self.entropy, from, to, at, about)
+        self.order.tie(&mut self.entropy, from, to, at, about)
     }
 
     pub fn key(&mut self, at: Time, tie: u16) -> Key {

@@ -4,7 +4,7 @@
 use crate::base::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
 use crate::base::nodes::{NodeSlot, Process};
 use crate::base::record_name::RecordName;
-use crate::engine::kernel::probe::Chore;
+use crate::engine::kernel::probe::Category;
 use crate::engine::kernel::work::{Item, Work};
 use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::net::connection::Direction;
@@ -236,7 +236,7 @@ impl World {
     #[cold]
     #[inline(never)]
     pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
-        self.kernel.turns_to(Chore::Story);
+        self.kernel.turns_to(Category::Story);
         if let Some(signals) = &mut self.kernel.signals {
             signals.add(id, node, &fact);
         }
@@ -249,7 +249,7 @@ impl World {
         }
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         self.recorder.record(id, cause, self.nodes.now, node, fact, known);
-        self.kernel.turns_to(Chore::Kernel);
+        self.kernel.turns_to(Category::Kernel);
     }
 
     /// Reports to the event recorder that a node has received a command.
@@ -259,10 +259,10 @@ impl World {
         node: NodeId,
         command: &kafka::command::NodeCommand,
     ) {
-        self.kernel.turns_to(Chore::Story);
+        self.kernel.turns_to(Category::Story);
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         self.recorder.record_command(id, self.kernel.cause, node, command, known);
-        self.kernel.turns_to(Chore::Kernel);
+        self.kernel.turns_to(Category::Kernel);
     }
 
     /// Reports to the event recorder what happened to a packet, if the packet is a request or a response.
@@ -279,7 +279,7 @@ impl World {
         let Some(connection) = self.kernel.network.connections.get(id) else { return };
         let ((from, to), channel) = (connection.ends(direction), connection.channel);
         if let Some(fact) = packet_fact(packet, to, channel, event) {
-            // Log what happened to the packet under the simulator event that sent it. Every entry of the event log must
+            // Log what happened to the packet under the simulator event that sent it. Every entry of the story must
             // belong to an event. This packet's arrival is not an event, because no process handles the packet.
             let sent_by = self.kernel.scheduler.cause;
             let last = EventId(self.kernel.events.saturating_sub(1));
@@ -310,8 +310,8 @@ pub(crate) fn packet_fact(
     }
 }
 
-/// Returns the entries to add to the event log when a node sends a message. The first is always `Sent`. It is followed
-/// by `Held` if an injected fault holds the message back, or by `Lost` if the network drops the message.
+/// Returns the entries to add to the story when a node sends a message. The first is always `Sent`. It is followed by
+/// `Held` if an injected fault holds the message back, or by `Lost` if the network drops the message.
 fn send_events(verdict: Verdict) -> impl Iterator<Item = MessageEvent> {
     let second = match verdict {
         Verdict::Send | Verdict::Late(_) => None,

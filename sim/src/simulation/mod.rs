@@ -72,7 +72,7 @@ pub struct World {
     pub moments: Option<Box<Moments>>,
     /// Whether periodic tasks, such as ZooKeeper pings, get a random time offset when the scenario starts. The offset
     /// depends on the seed.
-    phases_are_drawn: bool,
+    has_random_phases: bool,
     /// The state of the simulation kernel: the event queue, the network, the machines, and the hash of all events so
     /// far.
     pub(crate) kernel: Kernel,
@@ -146,7 +146,7 @@ impl World {
             metrics: Metrics::default(),
             outages: Outages::default(),
             moments: None,
-            phases_are_drawn: false,
+            has_random_phases: false,
             kernel: Kernel {
                 scheduler,
                 network,

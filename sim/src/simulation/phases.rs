@@ -27,13 +27,13 @@ impl World {
     /// Gives each periodic task, such as a heartbeat, a random time offset when the scenario starts. The offset depends
     /// on the seed.
     pub fn draw_phases(&mut self) {
-        self.phases_are_drawn = !self.kernel.scheduler.calm;
+        self.has_random_phases = !self.kernel.scheduler.calm;
     }
 
     /// Marks the current time as the end of cluster startup and the start of the scenario. Metrics and partition
     /// outages are counted from this time on.
     pub fn begin_story(&mut self) {
-        if self.phases_are_drawn {
+        if self.has_random_phases {
             self.shift_phases();
         }
         self.metrics.begin(self.nodes.now);

@@ -6,7 +6,7 @@ use crate::base::tracing_log;
 use crate::engine::kernel::encoding::{self, EventKind};
 use crate::engine::kernel::host;
 use crate::engine::kernel::machine::{LONGEST_SPIN, NodeEntropy, Spin};
-use crate::engine::kernel::probe::Chore;
+use crate::engine::kernel::probe::Category;
 use crate::engine::kernel::queue::Key;
 use crate::engine::kernel::work::{Item, Work};
 use crate::engine::kernel::{Kernel, Pending};
@@ -35,7 +35,7 @@ impl World {
     /// async runtime that hosts the simulation. Use this method to handle many events in a row, and then advance that
     /// clock once.
     pub(crate) fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
-        self.kernel.turns_to(Chore::Kernel);
+        self.kernel.turns_to(Category::Kernel);
         loop {
             let scheduler = &mut self.kernel.scheduler;
             let (node, turn) = scheduler.turns.next();
@@ -46,7 +46,7 @@ impl World {
                     self.sample_metrics(until);
                     self.nodes.now = self.nodes.now.max(until);
                 }
-                self.kernel.turns_to(Chore::Scenario);
+                self.kernel.turns_to(Category::Scenario);
                 return None;
             }
             assert!(
@@ -398,7 +398,7 @@ impl World {
     }
 
     /// Starts a new simulator event and returns its id. Adds the event's kind, node, time and `detail` (such as a
-    /// connection id) to the hash that identifies the run.
+    /// connection id) to the run hash.
     #[inline]
     pub(crate) fn begin(&mut self, kind: EventKind, node: NodeId, cause: EventId, detail: u32) -> EventId {
         let kernel = &mut self.kernel;
@@ -499,7 +499,7 @@ impl World {
             self.kernel.scratch.controller = Some(node);
             self.metrics.look(&self.nodes, node);
         }
-        self.kernel.turns_to(Chore::Kernel);
+        self.kernel.turns_to(Category::Kernel);
         let leaves = now + leaves;
         for effect in effects.drain(..) {
             self.apply_effect(node, id, leaves, effect);
@@ -534,10 +534,10 @@ impl World {
     }
 
     /// Completes a simulator event. Checks the correctness properties against the state that the event changed. Then
-    /// updates the partition outage statistics, the state history for `trial view`, and the run's event log.
+    /// updates the partition outage statistics, the state history for `trial view`, and the story.
     pub(crate) fn finish(&mut self, event: EventId) {
         let kernel = &mut self.kernel;
-        kernel.turns_to(Chore::Checks);
+        kernel.turns_to(Category::Checks);
         let scratch = &mut kernel.scratch;
         let observed = Observed {
             event,
@@ -569,10 +569,10 @@ impl World {
             self.check_stored_logs(event);
         }
         if self.recorder.asks_for_waits(self.nodes.now) {
-            self.kernel.turns_to(Chore::Story);
+            self.kernel.turns_to(Category::Story);
             self.record_long_waits(event);
         }
-        self.kernel.turns_to(Chore::Scenario);
+        self.kernel.turns_to(Category::Scenario);
     }
 
     /// Checks that the brokers applied log retention and compaction correctly. These checks need to read the brokers'
@@ -588,8 +588,8 @@ impl World {
         }
     }
 
-    /// Adds an entry to the run's event log for each client that has been waiting for a long time. The entry says what
-    /// the client is waiting for, so that a user can see why the run makes no progress.
+    /// Adds an entry to the story for each client that has been waiting for a long time. The entry says what the client
+    /// is waiting for, so that a user can see why the run makes no progress.
     #[cold]
     fn record_long_waits(&mut self, event: EventId) {
         for (node, wait) in self.recorder.long_waits(&self.nodes, &self.kernel.network) {

@@ -88,12 +88,12 @@ pub(super) fn assign<'a>(
         state.max_generation = max_generation;
     }
     if read.len() == group.subscriptions.len() {
-        let dealt = if rule.deals_by_quota() {
+        let assignment = if rule.deals_by_quota() {
             assign_by_quota(group, &racks, claimed)?
         } else {
             assign_by_capacity(group, claimed)?
         };
-        let ConstrainedAssignment { assigned, transferring } = dealt;
+        let ConstrainedAssignment { assigned, transferring } = assignment;
         return Ok(Outcome { assigned, transferring: Some(transferring) });
     }
     let (current, previous) = if rule.remembers_generation() {

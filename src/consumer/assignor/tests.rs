@@ -16,7 +16,7 @@ fn p(partition: i32) -> TopicPartition {
     TopicPartition::new("p", partition)
 }
 
-fn told(assigned: &Assignment) -> String {
+fn text(assigned: &Assignment) -> String {
     let one = |(member, partitions): (&Arc<str>, &Vec<TopicPartition>)| {
         let partitions: Vec<String> = partitions.iter().map(ToString::to_string).collect();
         format!("{member}: {}", partitions.join(" "))
@@ -26,8 +26,8 @@ fn told(assigned: &Assignment) -> String {
 
 fn assign(assignor: &Assignor, topics: &[(&str, usize)], members: &[(Arc<str>, Subscription)]) -> String {
     let era = Era::parse("2.4.1").expect("a release");
-    let dealt = assignor.assign(&racks(topics), members, &mut AssignorState::default(), &era);
-    told(&dealt.expect("nothing is thrown"))
+    let assignment = assignor.assign(&racks(topics), members, &mut AssignorState::default(), &era);
+    text(&assignment.expect("nothing is thrown"))
 }
 
 #[test]
@@ -64,9 +64,9 @@ fn up_to_2_2_sticky_throws_if_a_member_owned_partitions_and_no_member_subscribes
         let era = Era::parse(release).expect("a release");
         let (id, silent) = member("A", &[], &[]);
         let silent = Subscription { user_data: Assignor::Sticky.user_data(&state, &era), ..silent };
-        let dealt =
+        let assignment =
             Assignor::Sticky.assign(&racks(&[]), &[(id, silent)], &mut AssignorState::default(), &era);
-        assert_eq!(dealt.map(|dealt| told(&dealt)), expected, "{release}");
+        assert_eq!(assignment.map(|assignment| text(&assignment)), expected, "{release}");
     }
 }
 

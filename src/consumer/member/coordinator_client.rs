@@ -53,8 +53,8 @@ impl Consumer {
                 (_, None) if about.waits_for_coordinator() => {
                     let member = self.member_mut();
                     let find = member.membership.look_to_commit(env.now);
-                    let may_look = env.now >= member.membership.not_before();
-                    if find.is_none() && may_look && !member.membership.finds_coordinator() {
+                    let may_look_up = env.now >= member.membership.not_before();
+                    if find.is_none() && may_look_up && !member.membership.finds_coordinator() {
                         // The offset commit fails, because the consumer does not know its group coordinator and will
                         // not send FindCoordinator.
                         self.on_member_loss(about, env);
@@ -118,12 +118,12 @@ impl Consumer {
                 Note::Client(ClientNote::Joins { group: join.group.clone(), keeps })
             }),
             Request::SyncGroup(sync) if !sync.assignments.is_empty() => env.note(|| {
-                let dealt = sync.assignments.iter();
-                let dealt = dealt.map(|(member, bytes)| {
+                let assigned = sync.assignments.iter();
+                let assigned = assigned.map(|(member, bytes)| {
                     (member.clone(), protocol::read_assignment(bytes).unwrap_or_default())
                 });
                 let assignor = sync.protocol.clone();
-                Note::Client(ClientNote::DealsOut { assignor, assignment: dealt.collect() })
+                Note::Client(ClientNote::DealsOut { assignor, assignment: assigned.collect() })
             }),
             _ => {}
         }

@@ -113,6 +113,7 @@ impl Membership {
         let request = self.leave("the consumer unsubscribed from all topics");
         (self.rejoin_needed, self.topics_differ, self.assignment_snapshot) = (false, false, None);
         (self.topics, self.joined) = (Vec::new(), Vec::new());
+        self.join_requests = None;
         request
     }
 }

@@ -73,13 +73,15 @@ impl SimDisk {
     /// Injects a fault into the volume that is mounted at the log directory `path`.
     ///
     /// # Panics
-    /// If the disk would have more than 65,535 volumes.
+    /// If `path` is not absolute, or if the disk would have more than 65,535 volumes.
     pub fn volume_fault(&mut self, path: &str, fault: VolumeFault) {
+        assert!(path.starts_with('/'), "the log directory `{path}` must be an absolute path");
         let number = self.volume_at(path).unwrap_or_else(|| {
             self.volumes.push(Volume { path: path.into(), ..Volume::default() });
             u16::try_from(self.volumes.len() - 1).expect("a disk has few volumes")
         });
         let volume = &mut self.volumes[usize::from(number)];
+        assert!(path.starts_with(&*volume.path), "`{path}` must be on the volume `{}`", volume.path);
         *volume = volume.after(fault);
         for slot in self.tree.files_below(path) {
             self.slot_mut(slot).volume = Some(number);
@@ -90,12 +92,14 @@ impl SimDisk {
         }
         if fault == VolumeFault::Wipe {
             Arc::make_mut(&mut self.tree).lose_entry(path);
+            assert!(self.tree.files_below(path).is_empty(), "the wiped volume `{path}` must have no files");
         }
     }
 
     /// Returns whether injecting `fault` into the volume at `path` would have no effect, for example because the volume
     /// already has that fault.
     pub(crate) fn volume_ignores(&self, path: &str, fault: VolumeFault) -> bool {
+        assert!(path.starts_with('/'), "the log directory `{path}` must be an absolute path");
         let volume = self.volume(path);
         fault != VolumeFault::Wipe && volume.after(fault) == volume
     }
@@ -215,6 +219,12 @@ mod tests {
         disk.volume_fault("/a", VolumeFault::Wipe);
         assert_eq!(disk.paths(), ["/ab/file"]);
         assert_eq!((append(&mut disk, a, 1), disk.create_directory("/a")), (Err(DiskError::Io), Ok(())));
+    }
+
+    #[test]
+    #[should_panic(expected = "must be an absolute path")]
+    fn a_fault_needs_an_absolute_path() {
+        SimDisk::new().volume_fault("a", VolumeFault::Broken);
     }
 
     #[test]

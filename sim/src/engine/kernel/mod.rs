@@ -46,7 +46,7 @@ use kafka::messages::{Request, Response};
 use kafka::node::Effect;
 use kafka::time::{Micros, Time};
 use machine::Machine;
-use probe::{Chore, Probe};
+use probe::{Category, Probe};
 use queue::{Key, Queue, Turns};
 use std::sync::Arc;
 
@@ -87,9 +87,9 @@ pub(crate) struct Kernel {
 
 impl Kernel {
     #[inline]
-    pub fn turns_to(&self, chore: Chore) {
+    pub fn turns_to(&self, category: Category) {
         if let Some(probe) = &self.probe {
-            probe.turns_to(chore);
+            probe.turns_to(category);
         }
     }
 }
@@ -170,7 +170,7 @@ pub(crate) struct Order {
 impl Order {
     /// See [`Scheduler::tie`].
     #[inline]
-    pub fn tie(&self, entropy: &Entropy, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
+    pub fn tie(&self, entropy: &mut Entropy, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
         if !self.is_random {
             return 0;
         }
@@ -217,7 +217,7 @@ impl Scheduler {
     /// For a packet, the arguments are its sender, its receiver, its send time and its connection id (`about`).
     #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
-        self.order.tie(&self.entropy, from, to, at, about)
+        self.order.tie(&mut self.entropy, from, to, at, about)
     }
 
     /// Returns the key that sets a new event's position in the event queue. Events are sorted by the time `at`, then by

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 /// A profiling category for the simulator's own work, as opposed to the work of the simulated nodes.
 #[derive(Copy, Clone)]
-pub(crate) enum Chore {
+pub(crate) enum Category {
     World,
     Kernel,
     Checks,
@@ -21,7 +21,9 @@ pub(crate) enum Chore {
     Audit,
 }
 
-const CHORES: [&str; 6] = [
+pub(crate) use Category as Chore;
+
+const CATEGORIES: [&str; 6] = [
     "making and dropping the world",
     "queue, network and hash",
     "checks",
@@ -72,14 +74,14 @@ pub struct Activity {
 
 impl Default for Probe {
     fn default() -> Probe {
-        let counts = (0..CHORES.len() + NODES.len() * INPUTS).map(|_| Counts::default()).collect();
-        Probe { now: AtomicUsize::new(Chore::World as usize), counts }
+        let counts = (0..CATEGORIES.len() + NODES.len() * INPUTS).map(|_| Counts::default()).collect();
+        Probe { now: AtomicUsize::new(Category::World as usize), counts }
     }
 }
 
 impl Probe {
-    pub(crate) fn turns_to(&self, chore: Chore) {
-        self.now.store(chore as usize, Relaxed);
+    pub(crate) fn turns_to(&self, category: Category) {
+        self.now.store(category as usize, Relaxed);
     }
 
     #[cold]
@@ -108,7 +110,7 @@ impl Probe {
                 Input::Command(_) => unreachable!("a command is a `ProcessInput::Command`"),
             },
         };
-        let place = CHORES.len() + node * INPUTS + input;
+        let place = CATEGORIES.len() + node * INPUTS + input;
         self.counts[place].events.fetch_add(1, Relaxed);
         self.now.store(place, Relaxed);
     }
@@ -127,7 +129,7 @@ impl Probe {
             .flat_map(|api| ["requests", "answers"].map(|way| format!("{} {way}", api.name())));
         let inputs = PLAIN.into_iter().map(str::to_owned).chain(messages);
         let of_nodes = NODES.into_iter().flat_map(|who| inputs.clone().map(move |what| (who, what)));
-        let names = CHORES.into_iter().map(|what| ("Trial", what.to_owned())).chain(of_nodes);
+        let names = CATEGORIES.into_iter().map(|what| ("Trial", what.to_owned())).chain(of_nodes);
         let all = names.zip(&self.counts).map(|((who, what), Counts { events, looks })| Activity {
             who,
             what,

@@ -44,7 +44,8 @@ use kafka::time::{Micros, Time};
 use link::Links;
 use rules::{MessageRules, Verdict};
 
-pub use ends::{Arrival, Loss, Replied};
+pub(crate) use ends::Arrival;
+pub use ends::{Loss, Replied};
 
 /// The simulator's connect timeout for brokers and tools of all releases, and for the bootstrap connection of clients
 /// before Kafka 2.7. The value is the default of `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real

@@ -1,4 +1,4 @@
-//! Converts the trace events (`Fact`) that the simulator kernel reports into lines of the run's printed timeline.
+//! Converts the facts that the simulator kernel reports into lines of the story.
 
 pub use crate::base::facts::{Fact, MessageEvent};
 
@@ -29,8 +29,8 @@ impl MessageEvent {
 }
 
 impl Fact<'_> {
-    /// Returns whether this trace event is recorded before the node reacts to it, so that the node's state has not
-    /// changed yet. The arrival of a request is an example.
+    /// Returns whether this fact is recorded before the node reacts to it, so that the node's state has not changed
+    /// yet. The arrival of a request is an example.
     pub(super) fn is_before_step(&self) -> bool {
         matches!(
             self,
@@ -41,8 +41,7 @@ impl Fact<'_> {
         )
     }
 
-    /// Returns the lowest level of detail that prints this message, or `None` if the trace event is not about a
-    /// message.
+    /// Returns the lowest level of detail that prints this message, or `None` if the fact is not about a message.
     #[inline]
     pub(super) fn zoom_of_message(&self) -> Option<Zoom> {
         match self {
@@ -51,7 +50,7 @@ impl Fact<'_> {
         }
     }
 
-    /// If this trace event was reported by a replica, such as a log truncation, returns the replica's partition.
+    /// If this fact was reported by a replica, such as a log truncation, returns the replica's partition.
     pub(super) fn changed_replica(&self) -> Option<TopicPartition> {
         match self {
             Fact::Note(Note::Replica(partition, _)) => Some(*partition),
@@ -66,8 +65,8 @@ pub(super) fn word_command(command: &dyn Debug, scene: &Scene<'_>) -> Option<Wor
     Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
 }
 
-/// Returns the printed line for a trace event. Returns `None` if the event has no line at the level of detail that is
-/// being recorded.
+/// Returns the printed line for a fact. Returns `None` if the event has no line at the level of detail that is being
+/// recorded.
 pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
     match fact {
         Fact::Note(note) => lines::note(note, scene),

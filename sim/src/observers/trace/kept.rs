@@ -1,5 +1,5 @@
-//! Defines the structured data that each line of a run's printed timeline has in addition to its text. The data gives
-//! the kind, partition, records and field values of each event that the line describes.
+//! Defines the structured data that each line of a story has in addition to its text. The data gives the kind,
+//! partition, records and field values of each event that the line describes.
 //!
 //! The `trial why` command, user programs and the HTML view search this data instead of the text. A line can therefore
 //! be reworded without breaking them.
@@ -16,7 +16,7 @@ use kafka::note::{Note, ReplicaNote};
 use std::fmt::Debug;
 use std::sync::Arc;
 
-/// The origin of an event in the printed timeline of a run.
+/// The origin of an event in a story.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Source {
     /// A protocol event that a node reported, such as a log truncation.
@@ -36,24 +36,24 @@ pub enum Source {
     Wait,
 }
 
-/// The structured form of a trace event, stored with the printed line that describes it.
+/// The structured form of a fact, stored with the printed line that describes it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Kept {
-    /// Where the trace event comes from, such as a node's report, a network message or a change in a connection.
+    /// Where the fact comes from, such as a node's report, a network message or a change in a connection.
     pub source: Source,
-    /// The kind of trace event, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. The `sees` field of a
+    /// The kind of fact, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. The `sees` field of a
     /// scenario file uses these names to list the events that nodes must report.
     pub kind: &'static str,
-    /// The partition that the trace event is about, if any.
+    /// The partition that the fact is about, if any.
     pub partition: Option<TopicPartition>,
-    /// The names of the records that the trace event is about.
+    /// The names of the records that the fact is about.
     pub records: Vec<Arc<str>>,
-    /// The named field values of the trace event.
+    /// The named field values of the fact.
     pub fields: Fields,
 }
 
 impl Kept {
-    /// Extracts the structured data of a trace event.
+    /// Extracts the structured data of a fact.
     pub(super) fn of(fact: &Fact<'_>, scene: &Scene<'_>) -> Kept {
         let node = |node| Arc::clone(&scene.nodes.slot(node).name);
         let naming = Naming { era: scene.era(), node: &node };
@@ -115,12 +115,12 @@ impl Kept {
         Kept { source: Source::Command, kind: "Command", partition: None, records: Vec::new(), fields }
     }
 
-    /// Returns whether any field of the trace event equals `text`.
+    /// Returns whether any field of the fact equals `text`.
     pub fn says(&self, text: &str) -> bool {
         self.fields.iter().any(|(_, value)| matches!(value, Value::Text(own) if **own == *text))
     }
 
-    /// Returns the value of this trace event's field `name`, or `None` if the event has no such field.
+    /// Returns the value of this fact's field `name`, or `None` if the event has no such field.
     pub fn field(&self, name: &str) -> Option<&Value> {
         self.fields.iter().find(|(own, _)| *own == name).map(|(_, value)| value)
     }

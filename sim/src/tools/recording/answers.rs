@@ -9,16 +9,18 @@ use kafka::ids::Offset;
 
 /// Returns the result that an operation had on the real cluster, if the recording includes it.
 pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> Result<Option<String>, Found> {
-    let told = || of.get("told").or_else(|| beside.get("told"));
+    let result = || of.get("told").or_else(|| beside.get("told"));
     Ok(match operation {
-        Operation::Produce { .. } => told().map(|told| sends(&told)).transpose()?,
-        Operation::Transaction(asked) if asked.sends() => told().map(|told| sends(&told)).transpose()?,
-        Operation::Transaction(_) => told().map(|told| outcome(&told)).transpose()?,
+        Operation::Produce { .. } => result().map(|result| sends(&result)).transpose()?,
+        Operation::Transaction(asked) if asked.sends() => {
+            result().map(|result| sends(&result)).transpose()?
+        }
+        Operation::Transaction(_) => result().map(|result| outcome(&result)).transpose()?,
         Operation::EpochEnds(..) => Some(epoch_ends(&beside.need("answers")?)?),
-        Operation::ReadAll(_, tells_end) => {
+        Operation::ReadAll(_, reports_end) => {
             let values = beside.get("values").map(|values| values.texts()).transpose()?;
             let end = beside.get("endOffset").map(|end| end.integer()).transpose()?;
-            values.map(|values| read(&values, end.filter(|_| *tells_end).map(Offset)))
+            values.map(|values| read(&values, end.filter(|_| *reports_end).map(Offset)))
         }
         Operation::Directories => {
             let broker = |(id, list): (&str, At<'_>)| Ok((id.to_owned(), list.texts()?));
@@ -61,7 +63,7 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
             ))
         }
         Operation::DescribeGroup(_) => Some(groups::recorded(of, beside)?),
-        tool if tool.is_tool() => told().map(|told| outcome(&told)).transpose()?,
+        tool if tool.is_tool() => result().map(|result| outcome(&result)).transpose()?,
         _ => None,
     })
 }
@@ -80,21 +82,21 @@ fn outcome(at: &At<'_>) -> Result<String, Found> {
         return Ok(error.text()?.to_owned());
     }
     for (_, one) in at.entries()? {
-        let told = outcome(&one)?;
-        if told != NOTHING {
-            return Ok(told);
+        let result = outcome(&one)?;
+        if result != NOTHING {
+            return Ok(result);
         }
     }
     Ok(NOTHING.to_owned())
 }
 
 fn sends(at: &At<'_>) -> Result<String, Found> {
-    let one = |told: &At<'_>| {
-        told.only(&["offset", "error", "message", "cause", "after_ms"])?;
-        match (told.get("offset"), told.get("error")) {
+    let one = |result: &At<'_>| {
+        result.only(&["offset", "error", "message", "cause", "after_ms"])?;
+        match (result.get("offset"), result.get("error")) {
             (Some(offset), None) => Ok(format!("offset {}", offset.integer()?)),
             (None, Some(error)) => Ok(error.text()?.to_owned()),
-            _ => Err(told.bad("a send result must have exactly one of `offset` and `error`")),
+            _ => Err(result.bad("a send result must have exactly one of `offset` and `error`")),
         }
     };
     Ok(at.list()?.iter().map(one).collect::<Result<Vec<String>, Found>>()?.join(", "))

@@ -13,7 +13,7 @@
 
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
-use super::play::{LOOK, Player};
+use super::play::{CHECK_INTERVAL, Player};
 use super::play_transactions::first_controllers;
 use super::race::{self, Race};
 use super::then::{Kind, Seen, Whole};
@@ -248,8 +248,8 @@ impl<'a> Search<'a> {
                     unreachable!("the function has already returned if there is no recorded step to replay")
                 }
             };
-            let looks = player.world.now().since(began).0 / LOOK.0;
-            let work = player.world.events() - events + looks * (equal + differs.len()) as u64;
+            let checks = player.world.now().since(began).0 / CHECK_INTERVAL.0;
+            let work = player.world.events() - events + checks * (equal + differs.len()) as u64;
             self.work = self.work.saturating_sub(if is_new { 0 } else { work });
             let mut words: Vec<String> = race.in_words().into_iter().collect();
             let late = |one: &Differs| player.checkpoints.explain(&player, &one.about, &one.recorded);
@@ -323,13 +323,13 @@ struct Differs {
 /// Replays a recorded step. Returns the number of state values that equal the real cluster's, and the values that
 /// differ.
 fn played(player: &mut Player<'_>, step: &Step, race: &Race) -> (usize, Vec<Differs>) {
-    let told = player.step(step, race);
+    let results = player.step(step, race);
     let mut differs = Vec::new();
     let mut equal = 0;
     for (index, done) in step.operations.iter().enumerate() {
         let about = About::Told(index);
         let Some(recorded) = &done.told else { continue };
-        let ours = told.get(&about).map_or(NOTHING, String::as_str);
+        let ours = results.get(&about).map_or(NOTHING, String::as_str);
         if answers::same(recorded, ours) {
             equal += 1;
         } else {

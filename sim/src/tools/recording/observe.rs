@@ -86,28 +86,28 @@ fn metadata(world: &World, found: &mut Facts) {
             for partition in topic.partitions.into_iter().flatten() {
                 let about =
                     About::Metadata(TopicPartition { topic: topic.topic, partition: partition.partition });
-                let told = partition_metadata(&partition);
+                let reported = partition_metadata(&partition);
                 if !world.nodes.has_zookeeper()
                     && let About::Metadata(of) = about
                 {
-                    found.insert(About::MetadataOf(of, broker.id().0), told.clone());
+                    found.insert(About::MetadataOf(of, broker.id().0), reported.clone());
                 }
-                let known = found.entry(about).or_insert_with(|| told.clone());
-                if *known != told {
+                let known = found.entry(about).or_insert_with(|| reported.clone());
+                if *known != reported {
                     let head = if known.starts_with(DISAGREE) { "" } else { DISAGREE };
-                    *known = format!("{head}{known}; {told}");
+                    *known = format!("{head}{known}; {reported}");
                 }
             }
         }
     }
 }
 
-fn partition_metadata(told: &PartitionMetadata) -> String {
+fn partition_metadata(reported: &PartitionMetadata) -> String {
     let ids = |brokers: &[BrokerId]| facts::list(brokers.iter().map(|broker| broker.0));
-    let epoch = told.leader_epoch.map(|epoch| epoch.0);
-    let leader = told.leader.map_or(-1, |leader| leader.0);
-    let text = facts::metadata(leader, epoch, ids(&told.replicas), ids(&told.isr));
-    facts::with_error(text, told.error.map(|error| i64::from(error.code())))
+    let epoch = reported.leader_epoch.map(|epoch| epoch.0);
+    let leader = reported.leader.map_or(-1, |leader| leader.0);
+    let text = facts::metadata(leader, epoch, ids(&reported.replicas), ids(&reported.isr));
+    facts::with_error(text, reported.error.map(|error| i64::from(error.code())))
 }
 
 /// Returns whether a simulated state value matches the real cluster's value. A partition's metadata matches if at least

@@ -32,7 +32,7 @@ use kafka::zookeeper::znode::ReplicaAssignment;
 /// the same duration.
 pub(super) const QUIET: Micros = Micros::from_millis(1000);
 /// The interval at which the cluster state is polled.
-pub(super) const LOOK: Micros = Micros::from_millis(100);
+pub(super) const CHECK_INTERVAL: Micros = Micros::from_millis(100);
 /// The minimum wait after a fault, a leader election or a configuration change. It lets delayed effects happen before
 /// the simulated cluster is compared with the recording of the real cluster.
 const DELAYED_EFFECTS_WAIT: Micros = Micros::from_millis(10_000);
@@ -110,28 +110,28 @@ impl<'a> Player<'a> {
         self.run_for(race.later);
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
         let late = self.delay_controlled_shutdown(race.slow);
-        let mut told = Facts::new();
+        let mut results = Facts::new();
         let mut is_fault = false;
         for (index, operation) in step.operations.iter().map(|done| &done.operation).enumerate() {
             if let Some(answer) = self.operation(operation, race) {
-                told.insert(About::Told(index), answer);
+                results.insert(About::Told(index), answer);
             }
             is_fault |= has_delayed_effects(operation);
             if index + 1 < step.operations.len() && waits(operation) != (race.pace == Pace::Other) {
-                self.settle(self.world.now(), false);
+                self.wait_until_quiet(self.world.now(), false);
             }
         }
         let more_comes = step.operations.last().is_none_or(|last| has_delayed_effects(&last.operation));
         if race.read_time != ReadTime::AtOnce && (step.then.is_some() || more_comes) {
             let is_patient =
-                race.read_time == ReadTime::Later || is_fault && race.read_time == ReadTime::Settled;
-            self.settle(self.world.now(), is_patient);
+                race.read_time == ReadTime::Later || is_fault && race.read_time == ReadTime::Stable;
+            self.wait_until_quiet(self.world.now(), is_patient);
         }
         self.shape(race.slow, latency(self.recording), 1);
         if let Some(rule) = late {
             self.world.remove_message_rule(rule);
         }
-        told
+        results
     }
 
     /// Resumes paused brokers, and then shuts down all brokers cleanly.
@@ -215,7 +215,7 @@ impl<'a> Player<'a> {
             if self.world.now() >= until {
                 return false;
             }
-            self.run_for(LOOK);
+            self.run_for(CHECK_INTERVAL);
         }
     }
 
@@ -223,7 +223,7 @@ impl<'a> Player<'a> {
     ///
     /// If `wait` is true, also allows time for the delayed effects of a fault: runs until at least
     /// [`DELAYED_EFFECTS_WAIT`] after `began`, and until the ZooKeeper sessions of stopped brokers have ended.
-    fn settle(&mut self, began: Time, wait: bool) {
+    fn wait_until_quiet(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
         loop {
@@ -232,7 +232,7 @@ impl<'a> Player<'a> {
             if now >= until || (waited && now >= since + QUIET) {
                 return;
             }
-            self.run_for(LOOK);
+            self.run_for(CHECK_INTERVAL);
             let is = self.facts();
             if is != last {
                 (last, since) = (is, self.world.now());
@@ -269,9 +269,9 @@ impl<'a> Player<'a> {
                 };
                 return Some(epochs.iter().map(answer).collect::<Vec<_>>().join("; "));
             }
-            Operation::ReadAll(of, tells_end) => {
+            Operation::ReadAll(of, reports_end) => {
                 let values = self.read_all(*of);
-                let end = observe::high_watermark(&self.world, *of).filter(|_| *tells_end);
+                let end = observe::high_watermark(&self.world, *of).filter(|_| *reports_end);
                 return Some(answers::read(&values, end));
             }
             Operation::Join { member, topic, .. } => self.join(member, *topic),

@@ -13,7 +13,7 @@ use super::facts::{About, Facts};
 use super::file::{Recording, Step};
 use super::observe_quorum;
 use super::operation::Operation;
-use super::play::{LOOK, PATIENCE, Player, QUIET};
+use super::play::{CHECK_INTERVAL, PATIENCE, Player, QUIET};
 use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER};
 use super::race_quorum::may_be_awaited;
 use crate::base::nodes::{Process, Status};
@@ -91,7 +91,7 @@ impl<'a> Player<'a> {
             for broker in &start.fenced {
                 self.shut_down(&[*broker]);
             }
-            self.settle_quorum(self.world.now(), true);
+            self.wait_for_quiet_quorum(self.world.now(), true);
             self.since = observe_quorum::committed_to(&self.world) + 1;
         }
         self.make_coordinators();
@@ -134,18 +134,18 @@ impl<'a> Player<'a> {
         }
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
         let began = self.world.now();
-        let mut told = Facts::new();
+        let mut results = Facts::new();
         for (index, done) in step.operations.iter().enumerate() {
             let (operation, asked) = (&done.operation, self.world.now());
             if let Some(answer) = self.operation(operation, race) {
-                told.insert(About::Told(index), answer);
+                results.insert(About::Told(index), answer);
             }
             self.run_for(Micros(done.took.0.saturating_sub(self.world.now().since(asked).0)));
             let next = step.operations.get(index + 1).map(|done| &done.operation);
             match next.map_or(Pause::None, |next| pause(operation, next, race)) {
                 Pause::None => {}
                 Pause::UntilKnown => drop(self.until(EXPECTATION, &|player| player.is_as_expected())),
-                Pause::UntilQuiet => self.settle_quorum(self.world.now(), true),
+                Pause::UntilQuiet => self.wait_for_quiet_quorum(self.world.now(), true),
             }
         }
         if let Some(then) = &step.then {
@@ -155,15 +155,15 @@ impl<'a> Player<'a> {
                 ReadTime::AfterScan => seen + SCAN,
                 _ => seen,
             };
-            self.settle_quorum(began + until, race.read_time != ReadTime::Soon);
+            self.wait_for_quiet_quorum(began + until, race.read_time != ReadTime::Soon);
         }
         self.shape(race.slow, latency(self.recording), 1);
-        told
+        results
     }
 
     /// Runs the simulated cluster until its state has stopped changing, and at least until the time `not_before`. If
     /// `expects` is true, also waits until the unfenced brokers are exactly the running brokers.
-    fn settle_quorum(&mut self, not_before: Time, expects: bool) {
+    fn wait_for_quiet_quorum(&mut self, not_before: Time, expects: bool) {
         let expectation = self.world.now() + EXPECTATION;
         let until = (self.world.now() + PATIENCE).max(not_before);
         let (mut last, mut since) = (observe_quorum::activity_snapshot(&self.world), self.world.now());
@@ -174,7 +174,7 @@ impl<'a> Player<'a> {
             if now >= until || (now >= not_before && has_come && now >= since + QUIET) {
                 return;
             }
-            self.run_for(LOOK);
+            self.run_for(CHECK_INTERVAL);
             let is = observe_quorum::activity_snapshot(&self.world);
             match is.differs_visibly(&last) {
                 true => self.checkpoints = LateCheckpoints::since_now(&self.world),

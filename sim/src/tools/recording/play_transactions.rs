@@ -141,16 +141,16 @@ impl Player<'_> {
     pub(super) fn step_of_transactions(&mut self, step: &Step, race: &Race) -> Facts {
         self.run_for(race.later + race.phase);
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
-        let mut told = Facts::new();
+        let mut results = Facts::new();
         for (index, done) in step.operations.iter().enumerate() {
             let asked = self.world.now();
             if let Some(answer) = self.operation(&done.operation, race) {
-                told.insert(About::Told(index), answer);
+                results.insert(About::Told(index), answer);
             }
             self.run_for(Micros(done.took.0.saturating_sub(self.world.now().since(asked).0)));
         }
         let is_fault = step.operations.iter().any(|done| has_delayed_effects(&done.operation));
-        self.wait_until_stable(if is_fault && race.read_time == ReadTime::Settled {
+        self.wait_until_stable(if is_fault && race.read_time == ReadTime::Stable {
             QUIET + QUIET
         } else {
             QUIET
@@ -159,8 +159,8 @@ impl Player<'_> {
             self.run_for(LATER);
         }
         self.shape(race.slow, latency(self.recording), 1);
-        self.look_at_transactions();
-        told
+        self.observe_transactions();
+        results
     }
 
     /// Runs the simulated cluster until it is stable. The registered brokers must be exactly the running ones, and the
@@ -177,7 +177,7 @@ impl Player<'_> {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (observe_quorum::activity_snapshot(&self.world), self.world.now());
         while self.world.now() < until && self.world.now() < since + quiet {
-            self.run_for(super::play::LOOK);
+            self.run_for(super::play::CHECK_INTERVAL);
             let is = observe_quorum::activity_snapshot(&self.world);
             if is != last {
                 (last, since) = (is, self.world.now());
@@ -185,7 +185,7 @@ impl Player<'_> {
         }
     }
 
-    fn look_at_transactions(&mut self) {
+    fn observe_transactions(&mut self) {
         let mut shown = observe_transactions::shown(&self.world, self.watched.ends);
         shown.readers = read(&self.world);
         self.watched.ends = observe_transactions::ends(&self.world);
@@ -271,12 +271,12 @@ impl Player<'_> {
                 Some(asked.into_iter().map(|one| self.answer(one)).collect::<Vec<_>>().join(", "))
             }
             TransactionOperation::Send(by, records) => {
-                let mut told = Vec::new();
+                let mut results = Vec::new();
                 for (to, value) in records {
                     let asked = self.ask_to_send(by, *to, value);
-                    told.push(self.answer(asked));
+                    results.push(self.answer(asked));
                 }
-                Some(told.join(", "))
+                Some(results.join(", "))
             }
             call => {
                 let asked = self.ask_all(call);

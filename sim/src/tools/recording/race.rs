@@ -48,7 +48,7 @@ pub(super) struct Race {
     /// A new random seed for replaying the step, and the outcome that the seed should change: the winner of a KRaft
     /// quorum election, or the replica placement of a new topic. Seeds are tried until the outcome matches the real
     /// cluster.
-    pub draw: Option<(u64, Drawn)>,
+    pub draw: Option<(u64, RandomChoice)>,
 }
 
 /// Whether the simulator waits between the operations of a step that was recorded on a real cluster. For example, it
@@ -69,7 +69,7 @@ pub(super) enum Pace {
 /// A random outcome in a recording of a real cluster, such as the winner of a KRaft quorum election. The simulator
 /// tries different seeds until it reproduces that outcome.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Drawn {
+pub(super) enum RandomChoice {
     /// The winner of a KRaft quorum election, which depends on random timeouts. The value is the id of the controller
     /// that won in the real cluster, or `None` if no winner was recorded.
     Election(Option<i32>),
@@ -83,7 +83,7 @@ pub(super) enum Drawn {
 pub(super) enum ReadTime {
     /// The simulator reads the cluster's state after all delayed effects of the step, such as session expiry.
     #[default]
-    Settled,
+    Stable,
     /// The simulator reads the cluster's state as soon as it has been unchanged for a second. It does not wait for
     /// delayed effects such as session expiry.
     Soon,
@@ -167,7 +167,7 @@ impl fmt::Display for Race {
             None => {}
         }
         match self.read_time {
-            ReadTime::Settled => {}
+            ReadTime::Stable => {}
             ReadTime::Soon => parts
                 .push("the simulator reads the cluster state once it is stable for one second".to_owned()),
             ReadTime::Later => parts
@@ -202,13 +202,13 @@ impl fmt::Display for Race {
         }
         match self.draw {
             None => {}
-            Some((_, Drawn::Election(Some(winner)))) => {
+            Some((_, RandomChoice::Election(Some(winner)))) => {
                 parts.push(format!("controller {winner} wins the KRaft quorum election"));
             }
-            Some((_, Drawn::Election(None))) => {
+            Some((_, RandomChoice::Election(None))) => {
                 parts.push("the KRaft quorum elections are repeated with a different random seed".to_owned())
             }
-            Some((_, Drawn::Placement)) => {
+            Some((_, RandomChoice::Placement)) => {
                 parts.push("the new topic's replicas are placed starting from a different broker".to_owned());
             }
         }
@@ -241,7 +241,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         // 1. Wait until the cluster is stable.
         // 2. Do not wait.
         // 3. Wait for delayed effects such as session expiry.
-        let read_time = [ReadTime::Settled, ReadTime::AtOnce, ReadTime::Later];
+        let read_time = [ReadTime::Stable, ReadTime::AtOnce, ReadTime::Later];
         return read_time.map(|read_time| Race { read_time, ..plain.clone() }).to_vec();
     }
     let is_fault = operations().any(has_delayed_effects);

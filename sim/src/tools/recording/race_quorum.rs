@@ -9,7 +9,7 @@
 use super::facts::About;
 use super::file::{Recording, Step};
 use super::operation::Operation;
-use super::race::{Drawn, PHASE, Pace, Race, ReadTime, Slow};
+use super::race::{PHASE, Pace, Race, RandomChoice, ReadTime, Slow};
 use kafka::time::Micros;
 
 /// The number of random seeds to try in order to reproduce a real cluster's KRaft quorum election or replica placement.
@@ -49,8 +49,8 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     });
     let elects = touched.iter().any(|id| recording.controllers.contains(id));
     let drawn = match (elects, is_placed) {
-        (true, _) => Some(Drawn::Election(leader(step))),
-        (false, true) => Some(Drawn::Placement),
+        (true, _) => Some(RandomChoice::Election(leader(step))),
+        (false, true) => Some(RandomChoice::Placement),
         (false, false) => None,
     };
     if let Some(drawn) = drawn {

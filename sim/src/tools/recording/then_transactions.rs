@@ -253,14 +253,14 @@ mod tests {
              partitions [null], timeout 60000 ms, record version 0"
         );
         assert_eq!(facts[&About::Committed("G".to_owned(), TopicPartition::new("t", 0))], "nothing");
-        let told = |step: usize| {
+        let results = |step: usize| {
             let operations = recording.steps[step].operations.iter();
             operations.map(|done| done.told.as_deref()).collect::<Vec<_>>()
         };
         // In this test's recording, the first step calls `send()` asynchronously, so the result of that call must
         // appear in the second step.
-        assert_eq!(told(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
-        assert_eq!(told(1), [Some("KafkaException"), Some("offset 0")]);
+        assert_eq!(results(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
+        assert_eq!(results(1), [Some("KafkaException"), Some("offset 0")]);
     }
 
     #[test]

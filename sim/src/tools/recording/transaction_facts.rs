@@ -272,7 +272,7 @@ mod tests {
     /// Test helper: builds two successive snapshots of a cluster's transaction state and formats them for comparison.
     /// The snapshots use the given producer ids, and their `__transaction_state` records start at the given offset and
     /// leader epoch.
-    fn told(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
+    fn facts_of(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
         let mut baselines = Baselines::default();
         let one = Shown { states: vec![record(producers[0], offset, epoch)], ..Shown::default() };
         let of = TopicPartition::new("t", 0);
@@ -288,9 +288,13 @@ mod tests {
 
     #[test]
     fn clusters_of_different_ages_give_the_same_facts() {
-        assert_eq!(told([7, 9], 60, 2), told([4000, 3], 0, 0));
-        assert_ne!(told([7, 9], 60, 2), told([7, 7], 60, 2), "different producer ids must not compare equal");
-        let batches = &told([7, 9], 60, 2)[1][&About::Batches(TopicPartition::new("t", 0))];
+        assert_eq!(facts_of([7, 9], 60, 2), facts_of([4000, 3], 0, 0));
+        assert_ne!(
+            facts_of([7, 9], 60, 2),
+            facts_of([7, 7], 60, 2),
+            "different producer ids must not compare equal"
+        );
+        let batches = &facts_of([7, 9], 60, 2)[1][&About::Batches(TopicPartition::new("t", 0))];
         let expected = "1:COMMIT marker with coordinator epoch 1@0 P2@0 in a transaction; \
                         1:COMMIT marker with coordinator epoch 0@0 P1@0 in a transaction";
         assert_eq!(batches, expected);
