@@ -1,4 +1,4 @@
-//! Changes to the program that a node runs: its release, its settings, and the options of its application.
+//! Changes to the program that a node runs: its release and its settings.
 
 use super::faults::Code;
 use super::{World, process_maker};
@@ -8,21 +8,17 @@ use kafka::ids::NodeId;
 use std::sync::Arc;
 
 impl World {
-    /// Gives a node that is down the release and the settings that it has in `spec`. Its disk, its cluster id and the
-    /// options of its application stay. `in_force` names the properties that are checked in every release.
+    /// Gives a node that is down the release and the settings that it has in `spec`. Its disk and its cluster id
+    /// stay. `in_force` names the properties that are checked in every release.
     pub(crate) fn deploy(&mut self, node: NodeId, spec: &WorldSpec, in_force: &[String]) {
         let (index, id) = (usize::from(node.0), self.fault(Code::Deploy, node, &[]));
         let mut process = process_maker(spec)(node, &spec.nodes[index]);
         let slot = &mut self.nodes.slots[index];
         assert!(slot.status == Status::Down, "{} must be down for a deployment", slot.name);
-        match (&mut process, &*slot.process) {
-            (Process::Consumer(new), Process::Consumer(old)) => {
-                new.set_application_options(old.application_options().clone());
-            }
-            (Process::Broker(new), Process::Broker(old)) if old.has_wrong_cluster_id() => {
-                new.use_wrong_cluster_id()
-            }
-            _ => {}
+        if let (Process::Broker(new), Process::Broker(old)) = (&mut process, &*slot.process)
+            && old.has_wrong_cluster_id()
+        {
+            new.use_wrong_cluster_id();
         }
         // Only a broker's older release and a producer's settings can exclude a property.
         let may_exclude_properties = match process {

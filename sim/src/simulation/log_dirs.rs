@@ -1,15 +1,12 @@
-//! Operations on an individual log directory of a broker: injecting a fault into its volume, and moving a replica to
-//! it.
+//! The log directories of a broker, and the faults of their volumes.
 
 use super::World;
 use super::faults::Code;
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::Process;
 use crate::engine::disk::VolumeFault;
-use kafka::admin::Operator;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
-use std::sync::Arc;
 
 impl World {
     /// Returns the configured log directories of a broker, even if it is down. Returns `None` for other nodes.
@@ -36,13 +33,5 @@ impl World {
             self.life_event(id, node, LifeEvent::DiskDamaged, None);
         }
         self.finish(id);
-    }
-
-    /// Returns the admin tools that run on the node `operator`, so that the caller can prepare an admin command.
-    pub(crate) fn operator_mut(&mut self, operator: NodeId) -> &mut Operator {
-        match Arc::make_mut(&mut self.nodes.slots[usize::from(operator.0)].process) {
-            Process::Operator(tools) => tools,
-            _ => panic!("{operator} does not run the admin tools"),
-        }
     }
 }

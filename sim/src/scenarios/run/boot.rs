@@ -15,7 +15,7 @@ use crate::scenarios::source::Path;
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::World;
 use kafka::broker::view::Role;
-use kafka::command::{Command, Placement, StartAt};
+use kafka::command::{NodeCommand, Placement, StartAt};
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
@@ -129,7 +129,7 @@ pub(crate) fn started_cluster(ready: &ValidScenario) -> Result<World, Problem> {
 }
 
 /// Returns the admin command that creates a topic listed in the scenario file.
-pub fn create_topic(name: &str, spec: &TopicSpec) -> Command {
+pub fn create_topic(name: &str, spec: &TopicSpec) -> NodeCommand {
     let placement = match &spec.assignment {
         Some(assignment) => Placement::Assigned(
             (0..)
@@ -146,7 +146,7 @@ pub fn create_topic(name: &str, spec: &TopicSpec) -> Command {
         },
     };
     let settings = pairs(&spec.settings).into_iter().collect();
-    Command::CreateTopic { topic: Topic::new(name), placement, settings }
+    NodeCommand::CreateTopic { topic: Topic::new(name), placement, settings }
 }
 
 /// Returns whether a partition has its preferred leader and a full ISR, and every replica has the matching role and

@@ -14,20 +14,22 @@ use crate::scenarios::groups::{CommittedIs, GroupIs, OwnsIs, ResultsAre, process
 use crate::scenarios::source::Path;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::words::Partition;
-use kafka::command::{Command, MemberCommand, StartAt};
-use kafka::consumer::application::Processing;
+use kafka::command::{MemberCommand, NodeCommand, StartAt};
+use kafka::consumer::application::{ApplicationBehaviour, Processing};
 use kafka::era::Era;
 use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The state of the consumer applications in groups, as scenario steps have set it: subscriptions, paused partitions,
 /// and how records are processed.
 #[derive(Clone, Default, Debug)]
 pub struct Applications {
-    processing: BTreeMap<NodeId, Processing>,
+    /// The behaviour that each consumer's application was last given.
+    behaviours: BTreeMap<NodeId, Arc<ApplicationBehaviour>>,
     /// The subscription of each consumer.
     pub subscribed: BTreeMap<NodeId, MemberCommand>,
     /// For each consumer with a `group.id` that uses manual assignment (`assign()`): its partitions, and the position
@@ -48,13 +50,18 @@ pub struct Applications {
     /// The producers whose current process has resumed a prepared transaction.
     pub resumed: BTreeSet<NodeId>,
     /// For each transactional id: the producer id and epoch of its prepared transaction, and its number in the ledger.
-    pub prepared: BTreeMap<std::sync::Arc<str>, ((i64, i16), usize)>,
+    pub prepared: BTreeMap<Arc<str>, ((i64, i16), usize)>,
 }
 
 impl Applications {
     /// Returns how a consumer's application processes records.
     pub fn does(&self, node: NodeId) -> Processing {
-        self.processing.get(&node).copied().unwrap_or_default()
+        self.behaviours.get(&node).map(|behaviour| behaviour.processing).unwrap_or_default()
+    }
+
+    /// Returns the whole behaviour of a consumer's application.
+    pub(in crate::scenarios) fn behaviour(&self, node: NodeId) -> ApplicationBehaviour {
+        self.behaviours.get(&node).map(Arc::as_ref).cloned().unwrap_or_default()
     }
 }
 
@@ -79,8 +86,16 @@ impl Runner<'_> {
 
     /// Sets how a consumer's application processes records.
     pub fn process(&mut self, node: NodeId, wanted: Processing) {
-        self.applications.processing.insert(node, wanted);
-        self.tell(node, MemberCommand::Process(wanted));
+        let mut behaviour = self.applications.behaviour(node);
+        behaviour.processing = wanted;
+        self.set_application(node, behaviour);
+    }
+
+    /// Sets the whole behaviour of a consumer's application. The consumer gets it again after each restart.
+    pub(in crate::scenarios) fn set_application(&mut self, node: NodeId, behaviour: ApplicationBehaviour) {
+        let behaviour = Arc::new(behaviour);
+        self.applications.behaviours.insert(node, Arc::clone(&behaviour));
+        self.world.submit(node, NodeCommand::SetApplication(behaviour));
     }
 
     /// Makes the application on the consumer `node` subscribe to topics and start polling.
@@ -97,12 +112,12 @@ impl Runner<'_> {
         if client.is_some_and(|client| client.spec.settings.get("group.id").is_some()) {
             self.applications.assigned.insert(node, partitions.clone());
         }
-        self.world.command(node, Command::Assign(partitions));
+        self.world.submit(node, NodeCommand::Assign(partitions));
     }
 
     /// Sends a command from an application to its consumer.
     pub fn tell(&mut self, node: NodeId, command: MemberCommand) {
-        self.world.command(node, Command::Member(command));
+        self.world.submit(node, NodeCommand::Member(command));
     }
 
     /// Returns the node id of each producer or consumer named in `clients`. Fails if the process of one of them is
@@ -123,14 +138,14 @@ impl Runner<'_> {
         self.applications.joined.remove(&node);
         self.applications.away.remove(&node);
         self.applications.paused.retain(|(paused, _)| *paused != node);
-        if let Some(processing) = self.applications.processing.get(&node) {
-            self.tell(node, MemberCommand::Process(*processing));
+        if let Some(behaviour) = self.applications.behaviours.get(&node) {
+            self.world.submit(node, NodeCommand::SetApplication(Arc::clone(behaviour)));
         }
         if let Some(command) = self.applications.subscribed.get(&node).cloned() {
             self.tell(node, command);
         }
         if let Some(partitions) = self.applications.assigned.get(&node).cloned() {
-            self.world.command(node, Command::Assign(partitions));
+            self.world.submit(node, NodeCommand::Assign(partitions));
         }
         self.begin_transforms(node);
     }

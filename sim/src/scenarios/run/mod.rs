@@ -401,7 +401,7 @@ impl<'a> Runner<'a> {
             } else if self.world.now() >= traffic {
                 for (node, style, mut command) in self.traffic.due(self.world.now(), &mut self.sends) {
                     self.sends.apply_style(style, &mut command, &self.world);
-                    self.world.command(node, command);
+                    self.world.submit(node, command);
                 }
             } else if self.world.now() >= due {
                 self.fire_due_triggers()?;

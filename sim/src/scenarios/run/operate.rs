@@ -5,7 +5,7 @@
 use super::{At, Runner, Stop, Unmet};
 use crate::scenarios::source::Path;
 use crate::scenarios::words::Span;
-use kafka::command::{Command, OperatorError};
+use kafka::command::{NodeCommand, OperatorError};
 use kafka::time::Micros;
 
 /// How long a step waits for an admin tool. Tools that talk to brokers time out after two minutes.
@@ -56,7 +56,7 @@ impl Runner<'_> {
     /// Runs an admin command that lists transactions or reassignments, and checks that its output equals `wanted`.
     pub fn order_list(
         &mut self,
-        (text, command): (&str, Command),
+        (text, command): (&str, NodeCommand),
         wanted: String,
         listed: fn(&Runner<'_>) -> String,
         at: &At<'_>,
@@ -74,7 +74,7 @@ impl Runner<'_> {
     pub fn order(
         &mut self,
         text: &str,
-        command: Command,
+        command: NodeCommand,
         refused: Option<&str>,
         at: &At<'_>,
     ) -> Result<(), Stop> {
@@ -85,14 +85,14 @@ impl Runner<'_> {
     /// Runs an admin command like [`Runner::order`], for a step that has already printed its heading.
     pub fn order_without_heading(
         &mut self,
-        command: Command,
+        command: NodeCommand,
         refused: Option<&str>,
         at: &At<'_>,
     ) -> Result<(), Stop> {
         if at.in_trigger {
             let (path, refused) = (at.step.clone(), refused.map(str::to_owned));
             self.orders.push_back(Order::Background { path, verb: at.verb, refused, lists: None });
-            self.world.command(self.operator, command);
+            self.world.submit(self.operator, command);
             return Ok(());
         }
         let outcome = self.run_operator_command(command, at.step)?;
@@ -100,7 +100,7 @@ impl Runner<'_> {
     }
 
     /// Runs an admin command and waits until it completes.
-    pub fn operate(&mut self, command: Command, path: &Path) -> Result<(), Stop> {
+    pub fn operate(&mut self, command: NodeCommand, path: &Path) -> Result<(), Stop> {
         let outcome = self.run_operator_command(command, path)?;
         self.expect_outcome(outcome, None, path)
     }
@@ -138,12 +138,12 @@ impl Runner<'_> {
 
     fn run_operator_command(
         &mut self,
-        command: Command,
+        command: NodeCommand,
         path: &Path,
     ) -> Result<Result<(), OperatorError>, Stop> {
         self.operator_result = None;
         self.orders.push_back(Order::Awaited);
-        self.world.command(self.operator, command);
+        self.world.submit(self.operator, command);
         let until = self.world.now() + OPERATOR_TIMEOUT;
         self.advance(until, path, &|runner| runner.operator_result.is_some())?;
         if let Some(said) = self.operator_result.take() {

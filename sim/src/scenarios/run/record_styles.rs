@@ -110,10 +110,16 @@ impl Styles {
         self.0.iter().rposition(|(own, _)| *own == producer).map(StyleId)
     }
 
-    /// Sets the timestamps, keys and null values of `records`, using the producer settings that `id` identifies. A
-    /// record that already has a key keeps it. If the values are written in the scenario file (`are_named`), no record
-    /// is turned into a tombstone.
-    pub fn apply(&mut self, id: StyleId, records: &mut [ProducerRecord], are_named: bool, world: &World) {
+    /// Sets the keys and null values of `records`, using the producer settings that `id` identifies, and returns their
+    /// timestamp. A record that already has a key keeps it. If the values are written in the scenario file
+    /// (`are_named`), no record is turned into a tombstone.
+    pub fn apply(
+        &mut self,
+        id: StyleId,
+        records: &mut [ProducerRecord],
+        are_named: bool,
+        world: &World,
+    ) -> Option<Timestamp> {
         let (producer, style) = &mut self.0[id.0];
         let timestamp = style.timestamp(world.wall_clock(*producer));
         for record in records {
@@ -128,10 +134,8 @@ impl Styles {
             if may_be_tombstone && up_to(draw(RecordPart::Value), 99) < style.tombstone_percent {
                 record.value = None;
             }
-            if let Some(timestamp) = timestamp {
-                record.set_timestamp(timestamp);
-            }
             style.made += 1;
         }
+        timestamp
     }
 }

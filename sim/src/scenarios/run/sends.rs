@@ -13,12 +13,12 @@ use crate::observers::checkers::audit::NeverSent;
 use crate::observers::checkers::ledger::{Ledger, Outcome};
 use crate::simulation::World;
 use bytes::Bytes;
-use kafka::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
+use kafka::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId};
 use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
-use kafka::time::Time;
+use kafka::time::{Time, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome of sending a record whose value the scenario file gives, as the producer's application sees it.
@@ -41,6 +41,7 @@ struct Named {
     /// The partition to which the application sent the records, or a placeholder if the producer chooses the partition.
     partition: TopicPartition,
     records: Vec<ProducerRecord>,
+    timestamp: Option<Timestamp>,
     values: Vec<String>,
 }
 
@@ -95,7 +96,7 @@ impl Sends {
         to: TopicPartition,
         payload: Payload,
         key: Option<&str>,
-    ) -> Vec<Command> {
+    ) -> Vec<NodeCommand> {
         if let Payload::Filler(count, _) = payload {
             *self.fillers.entry(by).or_default() += count;
         }
@@ -116,16 +117,17 @@ impl Sends {
         to: TopicPartition,
         payload: Payload,
         key: Option<&str>,
-    ) -> Vec<Command> {
+    ) -> Vec<NodeCommand> {
         match payload {
             Payload::Filler(count @ 2.., size) if !to.is_known() => {
                 *self.fillers.entry(by).or_default() += count;
                 let first = self.next();
                 self.sent += count - 1;
-                vec![Command::ProduceEach {
+                vec![NodeCommand::ProduceEach {
                     first,
                     topic: to.topic,
                     records: self.nameless((count, size), key),
+                    timestamps: Vec::new(),
                 }]
             }
             payload => self.produce(by, to, payload, key),
@@ -139,7 +141,7 @@ impl Sends {
         partition: TopicPartition,
         values: &[String],
         key: Option<&str>,
-    ) -> Command {
+    ) -> NodeCommand {
         self.batches.insert(values[0].clone(), values.to_vec());
         let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
         let record = |value: &String| ProducerRecord {
@@ -148,30 +150,35 @@ impl Sends {
             headers: Vec::new(),
         };
         let records = values.iter().map(record).collect();
-        self.send(Named { by, partition, records, values: values.to_vec() })
+        self.send(Named { by, partition, records, timestamp: None, values: values.to_vec() })
     }
 
     /// Applies a producer's timestamp, key and tombstone settings (`style`) to the records of a send command. A record
     /// that is resent later keeps its key and its timestamp.
     #[inline]
-    pub fn apply_style(&mut self, style: Option<StyleId>, command: &mut Command, world: &World) {
+    pub fn apply_style(&mut self, style: Option<StyleId>, command: &mut NodeCommand, world: &World) {
         let Some(style) = style else { return };
-        let (Command::Produce { send, records, .. } | Command::ProduceEach { first: send, records, .. }) =
-            command
-        else {
-            return;
-        };
-        let named = self.named.get_mut(send);
-        self.styles.apply(style, records, named.is_some(), world);
-        if let Some(named) = named {
-            named.records.clone_from(records);
+        match command {
+            NodeCommand::Produce { send, records, timestamp, .. } => {
+                let named = self.named.get_mut(send);
+                *timestamp = self.styles.apply(style, records, named.is_some(), world);
+                if let Some(named) = named {
+                    named.records.clone_from(records);
+                    named.timestamp = *timestamp;
+                }
+            }
+            NodeCommand::ProduceEach { records, timestamps, .. } => {
+                let timestamp = self.styles.apply(style, records, false, world);
+                *timestamps = timestamp.map_or(Vec::new(), |timestamp| vec![Some(timestamp); records.len()]);
+            }
+            _ => {}
         }
     }
 
     /// Returns the commands that resend the pending records of the producer `by`, oldest first, and the values of those
     /// records. A record is pending if it was neither acknowledged nor reported as failed. Records with
     /// simulator-generated values are not resent.
-    pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<Command>) {
+    pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<NodeCommand>) {
         let is_open = |send: &SendId| ledger.get(*send).is_none_or(|entry| entry.outcome == Outcome::Open);
         let mine = self.named.iter().filter(|(send, named)| named.by == by && is_open(send));
         let unanswered: Vec<SendId> = mine.map(|(send, _)| *send).collect();
@@ -185,19 +192,24 @@ impl Sends {
         (values, commands)
     }
 
-    fn send(&mut self, named: Named) -> Command {
+    fn send(&mut self, named: Named) -> NodeCommand {
         let send = self.next();
         let records = named.records.clone();
         self.by_name.extend(named.values.iter().map(|value| (value.clone(), send)));
-        let partition = named.partition;
+        let (partition, timestamp) = (named.partition, named.timestamp);
         self.named.insert(send, named);
-        Command::Produce { send, partition, records }
+        NodeCommand::Produce { send, partition, records, timestamp }
     }
 
     /// Returns the command that makes a producer send records with simulator-generated values. `load` holds the number
     /// of records and the size of each value in bytes.
-    fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> Command {
-        Command::Produce { send: self.next(), partition, records: self.nameless(load, key) }
+    fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> NodeCommand {
+        NodeCommand::Produce {
+            send: self.next(),
+            partition,
+            records: self.nameless(load, key),
+            timestamp: None,
+        }
     }
 
     fn nameless(&mut self, (count, size): (u64, u32), key: Option<&str>) -> Vec<ProducerRecord> {

@@ -3,7 +3,7 @@
 use super::record_styles::StyleId;
 use super::sends::{Payload, Sends};
 use crate::observers::checkers::audit::NeverSent;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
@@ -90,7 +90,7 @@ impl Traffic {
     /// Returns the send commands of all fixed-interval producers that are due at `now`, in the order in which the
     /// producers were added. Each command comes with its producer, and with the id of the timestamp, key and tombstone
     /// settings to apply to its records.
-    pub fn due(&mut self, now: Time, sends: &mut Sends) -> Vec<(NodeId, Option<StyleId>, Command)> {
+    pub fn due(&mut self, now: Time, sends: &mut Sends) -> Vec<(NodeId, Option<StyleId>, NodeCommand)> {
         let mut commands = Vec::new();
         for source in self.sources.iter_mut().filter(|source| source.next <= now) {
             let partition = source.partitions[source.turn % source.partitions.len()];
@@ -153,7 +153,7 @@ mod tests {
         let mut seen = Vec::new();
         while let Some(at) = traffic.next() {
             for (node, _, command) in traffic.due(at, &mut sends) {
-                let Command::Produce { partition, records, .. } = command else { panic!("{command:?}") };
+                let NodeCommand::Produce { partition, records, .. } = command else { panic!("{command:?}") };
                 assert_eq!((node, records.len()), (NodeId(5), 2));
                 seen.push((at, partition));
             }

@@ -30,7 +30,7 @@ use crate::observers::checkers::memory::transactions::Input;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::verbs::transactions::next_to_read;
 use crate::scenarios::words::Many;
-use kafka::command::{ClientError, Command, Delivery, MemberCommand, StartAt, TransactionCommand};
+use kafka::command::{ClientError, Delivery, MemberCommand, NodeCommand, StartAt, TransactionCommand};
 use kafka::consumer::work::RecordRange;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
@@ -239,7 +239,7 @@ impl Runner<'_> {
         own.stage = stage;
         let producer = own.producer;
         self.sends.calls.made(producer, command.call());
-        self.world.command(producer, Command::Transaction(command));
+        self.world.submit(producer, NodeCommand::Transaction(command));
     }
 
     /// Advances each consume-transform-produce application whose pending call or processing has completed. Called after
@@ -278,7 +278,7 @@ impl Runner<'_> {
                     let began: BTreeMap<_, _> =
                         own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect();
                     for (partition, offset) in began {
-                        self.world.command(consumer, Command::Seek(partition, StartAt::Offset(offset)));
+                        self.world.submit(consumer, NodeCommand::Seek(partition, StartAt::Offset(offset)));
                     }
                     self.start_next_poll(index);
                 }
@@ -354,7 +354,7 @@ impl Runner<'_> {
         let (member, poll) = &mut polls[0];
         for ToSend { key, value, .. } in poll.results.extract_if(.., |result| result.is_done) {
             for command in self.sends.produce(producer, to, Payload::Named(vec![value]), key.as_deref()) {
-                self.world.command(producer, command);
+                self.world.submit(producer, command);
             }
         }
         if !poll.results.is_empty() {

@@ -16,7 +16,7 @@ use crate::scenarios::step::Sentence;
 use crate::scenarios::text::slips::MACHINES;
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Many, Partition, Role, Setting, Table};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::config::{Reconfiguration, ThreadConfig, is_dynamic_with_zookeeper, reconfiguration};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::messages::ApiKey;
@@ -77,7 +77,7 @@ impl Verb<Many<Partition>> for verb::ElectUnclean {
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (of, partition_names) = all_of(of);
         let text = format!("elect a leader of {partition_names}, allowing an unclean election");
-        run.order(&text, Command::ElectUncleanLeaders(of), None, at)
+        run.order(&text, NodeCommand::ElectUncleanLeaders(of), None, at)
     }
 }
 
@@ -101,7 +101,7 @@ impl Verb<Many<Partition>> for verb::CancelReassignment {
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (of, partition_names) = all_of(of);
         let text = format!("cancel the reassignment of {partition_names}");
-        run.order(&text, Command::CancelReassignments(of), None, at)
+        run.order(&text, NodeCommand::CancelReassignments(of), None, at)
     }
 }
 
@@ -125,7 +125,7 @@ impl Verb<Vec<Partition>> for verb::ListReassignments {
         wanted.sort_unstable();
         let listed =
             |run: &Runner<'_>| in_words(&run.listed.iter().map(|one| one.partition).collect::<Vec<_>>());
-        run.order_list(("list reassignments", Command::ListReassignments), in_words(&wanted), listed, at)
+        run.order_list(("list reassignments", NodeCommand::ListReassignments), in_words(&wanted), listed, at)
     }
 }
 
@@ -280,6 +280,6 @@ impl Verb<SetBroker> for verb::SetBroker {
                 return run.expect_outcome(Err(error), refused, at.step);
             }
         }
-        run.order(&text, Command::AlterBrokerConfig { broker, settings }, refused, at)
+        run.order(&text, NodeCommand::AlterBrokerConfig { broker, settings }, refused, at)
     }
 }

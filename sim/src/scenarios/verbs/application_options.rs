@@ -2,7 +2,6 @@
 //! times, some throw, and a framework decides what is committed.
 
 use super::{Verb, verb};
-use crate::base::nodes::Process;
 use crate::scenarios::check::members::members;
 use crate::scenarios::check::mentions::value;
 use crate::scenarios::names::Names;
@@ -11,7 +10,7 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::{objects, words};
 use crate::scenarios::words::{Many, Span};
-use kafka::consumer::application::{AfterException, ApplicationOptions, Commits};
+use kafka::consumer::application::{AfterException, ApplicationBehaviour, Commits};
 use kafka::ids::NodeId;
 use kafka::node::Purpose;
 use schemars::JsonSchema;
@@ -72,22 +71,24 @@ objects!(Application);
 words!(AfterExceptionWord);
 
 impl Application {
-    fn apply_to(&self, options: &mut ApplicationOptions) {
-        options.longest_processing = self.processing_up_to.map(|span| span.0).or(options.longest_processing);
+    fn apply_to(&self, behaviour: &mut ApplicationBehaviour) {
+        behaviour.longest_processing =
+            self.processing_up_to.map(|span| span.0).or(behaviour.longest_processing);
         if let Some(Many(values)) = &self.throws_on {
-            options.throws_on = values.iter().map(|value| value.clone().into()).collect();
+            behaviour.throws_on = values.iter().map(|value| value.clone().into()).collect();
         }
-        options.throws_every = self.throws_every.or(options.throws_every).filter(|every| *every > 0);
-        options.throws_times = self.throws_times.or(options.throws_times);
-        options.after_exception = match self.after_exception {
-            None => options.after_exception,
+        behaviour.throws_every = self.throws_every.or(behaviour.throws_every).filter(|every| *every > 0);
+        behaviour.throws_times = self.throws_times.or(behaviour.throws_times);
+        behaviour.after_exception = match self.after_exception {
+            None => behaviour.after_exception,
             Some(AfterExceptionWord::Close) => AfterException::Close,
             Some(AfterExceptionWord::PollAgain) => AfterException::PollAgain,
             Some(AfterExceptionWord::SkipRecord) => AfterException::SkipRecord,
             Some(AfterExceptionWord::Retry) => AfterException::Retry,
         };
-        options.attempts = self.attempts.or(Some(options.attempts).filter(|it| *it > 0)).unwrap_or(ATTEMPTS);
-        options.commits_last_record = self.commits_last_record.unwrap_or(options.commits_last_record);
+        behaviour.attempts =
+            self.attempts.or(Some(behaviour.attempts).filter(|it| *it > 0)).unwrap_or(ATTEMPTS);
+        behaviour.commits_last_record = self.commits_last_record.unwrap_or(behaviour.commits_last_record);
     }
 
     fn changes(&self) -> Vec<String> {
@@ -121,9 +122,14 @@ impl Application {
     }
 
     /// Says why the step cannot work for the application on a node.
-    fn conflict(&self, node: NodeId, run: &Runner<'_>) -> Option<&'static str> {
-        let (does, options) = (run.applications.does(node), run.options_of(node));
-        let throws = !options.throws_on.is_empty() || options.throws_every.is_some();
+    fn conflict(
+        &self,
+        behaviour: &ApplicationBehaviour,
+        node: NodeId,
+        run: &Runner<'_>,
+    ) -> Option<&'static str> {
+        let does = behaviour.processing;
+        let throws = !behaviour.throws_on.is_empty() || behaviour.throws_every.is_some();
         let commits_after = matches!(does.commits, Commits::AfterWork | Commits::AfterWorkAsync);
         [
             (
@@ -135,7 +141,7 @@ impl Application {
                 "Trial cannot inject processing exceptions into a transactional `transform`",
             ),
             (
-                options.commits_last_record && !commits_after,
+                behaviour.commits_last_record && !commits_after,
                 "`commits_last_record` requires `\"commits\": \"after-work\"`",
             ),
             (
@@ -143,38 +149,13 @@ impl Application {
                 "the longest processing time (`processing_up_to`) is below the shortest (the consumer's `processing`)",
             ),
             (
-                self.attempts.is_some() && options.after_exception != AfterException::Retry,
+                self.attempts.is_some() && behaviour.after_exception != AfterException::Retry,
                 "`attempts` requires `\"after_exception\": \"retry\"`",
             ),
             (self.throws_times.is_some() && !throws, "`throws_times` requires `throws_on` or `throws_every`"),
         ]
         .into_iter()
         .find_map(|(applies, why)| applies.then_some(why))
-    }
-}
-
-impl Runner<'_> {
-    /// Returns the options of the application of a consumer.
-    pub(in crate::scenarios) fn options_of(&self, consumer: NodeId) -> &ApplicationOptions {
-        match &*self.world.nodes.slot(consumer).process {
-            Process::Consumer(consumer) => consumer.application_options(),
-            _ => unreachable!("validation has checked that the node is a consumer"),
-        }
-    }
-
-    /// Changes the options of the application of a consumer. It keeps them through restarts.
-    pub(in crate::scenarios) fn change_options(
-        &mut self,
-        consumer: NodeId,
-        change: impl FnOnce(&mut ApplicationOptions),
-    ) {
-        let mut options = self.options_of(consumer).clone();
-        change(&mut options);
-        self.world.configure(consumer, |process| {
-            if let Process::Consumer(consumer) = process {
-                consumer.set_application_options(options.clone());
-            }
-        });
     }
 }
 
@@ -204,14 +185,13 @@ impl Verb<Application> for verb::Application {
         for node in nodes {
             // No process has the life 0, so this value is used for nothing else.
             let seed = run.world.kernel.scheduler.entropy.of_node(node, 0, Purpose::Identifier, 0);
-            run.change_options(node, |options| {
-                application.apply_to(options);
-                options.seed = seed;
-            });
-            if let Some(why) = application.conflict(node, run) {
+            let mut behaviour = run.applications.behaviour(node);
+            application.apply_to(&mut behaviour);
+            behaviour.seed = seed;
+            if let Some(why) = application.conflict(&behaviour, node, run) {
                 return Err(Stop::Bad((at.argument.clone(), Problem::new(why))));
             }
-            run.process(node, run.applications.does(node));
+            run.set_application(node, behaviour);
         }
         Ok(())
     }

@@ -317,7 +317,7 @@ impl Verb<Produce> for verb::Produce {
         };
         for mut command in run.sends.produce(node, to, payload, key.as_deref()) {
             run.sends.apply_style(style, &mut command, &run.world);
-            run.world.command(node, command);
+            run.world.submit(node, command);
         }
         Ok(())
     }
@@ -472,7 +472,7 @@ impl Verb<Role> for verb::Resend {
         run.heading(&format!(
             "{name} resends its pending records (not yet acknowledged or failed): {records}"
         ));
-        commands.into_iter().for_each(|command| run.world.command(node, command));
+        commands.into_iter().for_each(|command| run.world.submit(node, command));
         Ok(())
     }
 

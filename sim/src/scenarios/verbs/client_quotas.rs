@@ -10,6 +10,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Setting, Table};
 use kafka::broker::ClientQuota;
+use kafka::command::NodeCommand;
 use kafka::messages::alter_client_quotas::AlterClientQuotasRequest;
 use kafka::zookeeper::znode::ZnodeData;
 use schemars::JsonSchema;
@@ -120,7 +121,7 @@ impl Verb<SetQuota> for verb::SetQuota {
                 .map(|(name, value)| (name.to_owned(), value.map(str::to_owned)))
                 .collect(),
         };
-        let command = run.world.operator_mut(run.operator).prepare_quota_change(request);
+        let command = NodeCommand::AlterClientQuotas(request);
         run.order(&text, command, None, at)
     }
 }

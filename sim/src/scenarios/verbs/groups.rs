@@ -16,7 +16,7 @@ use crate::scenarios::text::strict::objects;
 use crate::scenarios::verbs::applications::describe_start;
 use crate::scenarios::words::{Many, Partition, Span};
 use kafka::client::topic_pattern::TopicPattern;
-use kafka::command::{Command, MemberCommand};
+use kafka::command::{MemberCommand, NodeCommand};
 use kafka::consumer::application::Processing;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use schemars::JsonSchema;
@@ -423,7 +423,7 @@ impl Verb<Seek> for verb::Seek {
         let nodes = run.running(std::slice::from_ref(&seek.by), &at.argument)?;
         let (consumer, position, partition) = (&seek.by, describe_start(seek.to.0), &seek.of);
         run.heading(&format!("{consumer} seeks to {position} in {partition}"));
-        run.world.command(nodes[0], Command::Seek(seek.of.0, seek.to.0));
+        run.world.submit(nodes[0], NodeCommand::Seek(seek.of.0, seek.to.0));
         Ok(())
     }
 
@@ -459,7 +459,7 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
     run.heading(&format!("{verb} {}", by.0.join(", ")));
     for node in nodes {
         if run.ready.names.is_producer(run.world.nodes.name(node)) {
-            run.world.command(node, Command::ShutDown);
+            run.world.submit(node, NodeCommand::ShutDown);
             continue;
         }
         run.applications.subscribed.remove(&node);

@@ -14,6 +14,7 @@ use crate::scenarios::step::Sentence;
 use crate::scenarios::text::aliases::Scope;
 use crate::scenarios::text::strict::{WordOrEntry, objects, written};
 use crate::scenarios::words::{Partition, Role};
+use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, moves_replicas};
 use schemars::JsonSchema;
@@ -205,7 +206,7 @@ impl Verb<MoveReplica> for verb::MoveReplica {
             partition = step.of
         );
         let request = AlterReplicaLogDirsRequest { partition: step.of.0, directory, throttle: step.throttle };
-        let command = run.world.prepare_move(run.operator, node, request);
+        let command = NodeCommand::MoveReplica { broker: node, request };
         let refused = step.refused.as_ref().and_then(|refused| refused.text(run.era));
         run.order(&text, command, refused, at)
     }

@@ -15,7 +15,7 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Role, Setting, Table};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Micros;
 use schemars::JsonSchema;
@@ -180,7 +180,7 @@ impl Verb<Role> for verb::DrainBroker {
             counted(assignments.len() as u64, "replica", "replicas")
         ));
         if !assignments.is_empty() {
-            run.order_without_heading(Command::ReassignPartitions(assignments), None, at)?;
+            run.order_without_heading(NodeCommand::ReassignPartitions(assignments), None, at)?;
         }
         let is_drained = |run: &Runner<'_>| partitions_on(id, run).is_empty();
         run.check_until((&format!("{name} has no replicas"), DRAIN_TIMEOUT), at, &is_drained)
@@ -199,7 +199,7 @@ impl Verb<Role> for verb::UnregisterBroker {
     fn act(broker: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, name) = run.find(broker, &at.argument)?;
         let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
-        let command = run.world.operator_mut(run.operator).prepare_unregistration(id);
+        let command = NodeCommand::UnregisterBroker(id);
         run.order(&format!("unregister {name}"), command, None, at)
     }
 

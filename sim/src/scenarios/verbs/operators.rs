@@ -18,7 +18,7 @@ use crate::scenarios::text::strict::objects;
 use crate::scenarios::text::tagged;
 use crate::scenarios::validate::{check_topic, replica_list, topic_name};
 use crate::scenarios::words::{Many, Partition, Setting, Table};
-use kafka::command::{Command, OperatorError};
+use kafka::command::{NodeCommand, OperatorError};
 use kafka::config::{self, BrokerConfig, ConfigKind};
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
@@ -244,7 +244,7 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         let ids = |list: &Vec<i32>| list.iter().map(|id| BrokerId(*id)).collect();
         let assignment = add.assignment.as_ref().map(|lists| lists.iter().map(ids).collect());
         let (topic, partitions) = (Topic::new(&add.topic), add.partitions);
-        let command = Command::AddPartitions { topic, partitions, assignment };
+        let command = NodeCommand::AddPartitions { topic, partitions, assignment };
         let text = format!("grow topic {topic} to {partitions} partitions", topic = add.topic);
         run.order(&text, command, add.refused.as_deref(), at)
     }
@@ -315,7 +315,7 @@ impl Verb<SetTopic> for verb::Set {
         let (changes, topic) = (words.collect::<Vec<_>>().join(", "), &set.topic);
         let text = format!("set {changes} on topic {topic}");
         let settings = settings.into_iter().collect();
-        run.order(&text, Command::AlterTopicConfig { topic: Topic::new(&set.topic), settings }, None, at)
+        run.order(&text, NodeCommand::AlterTopicConfig { topic: Topic::new(&set.topic), settings }, None, at)
     }
 }
 
@@ -336,7 +336,7 @@ impl Verb<DeleteTopic> for verb::DeleteTopic {
 
     fn act(delete: &DeleteTopic, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let refused = delete.refused.as_ref().and_then(|refused| refused.text(run.era));
-        let command = Command::DeleteTopic(Topic::new(&delete.topic));
+        let command = NodeCommand::DeleteTopic(Topic::new(&delete.topic));
         run.order(&format!("delete topic {topic}", topic = delete.topic), command, refused, at)
     }
 }
@@ -371,7 +371,7 @@ impl Verb<DeleteRecords> for verb::DeleteRecords {
         };
         let text = format!("delete records of {partition} below {first_kept_offset}");
         let refused = delete.refused.as_ref().and_then(|refused| refused.text(run.era));
-        run.order(&text, Command::DeleteRecords { partition, before }, refused, at)
+        run.order(&text, NodeCommand::DeleteRecords { partition, before }, refused, at)
     }
 }
 
@@ -396,7 +396,7 @@ impl Verb<Many<Partition>> for verb::ElectPreferred {
         let of: Vec<TopicPartition> = of.0.iter().map(|partition| partition.0).collect();
         let names: Vec<String> = of.iter().map(TopicPartition::to_string).collect();
         let text = format!("elect the preferred leader of {partitions}", partitions = names.join(", "));
-        run.order(&text, Command::ElectPreferredLeaders(of), None, at)
+        run.order(&text, NodeCommand::ElectPreferredLeaders(of), None, at)
     }
 }
 
@@ -437,7 +437,7 @@ impl Verb<Table<Vec<i32>>> for verb::Reassign {
         let words =
             table.0.iter().map(|(partition, replicas)| format!("{partition} to brokers {replicas:?}"));
         let text = format!("reassign {}", words.collect::<Vec<_>>().join(", "));
-        run.order(&text, Command::ReassignPartitions(targets(table).collect()), None, at)
+        run.order(&text, NodeCommand::ReassignPartitions(targets(table).collect()), None, at)
     }
 }
 
@@ -460,6 +460,6 @@ impl Verb<String> for verb::DeleteZnode {
     }
 
     fn act(znode: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        run.order(&format!("delete znode {znode}"), Command::DeleteZnode(znode.clone()), None, at)
+        run.order(&format!("delete znode {znode}"), NodeCommand::DeleteZnode(znode.clone()), None, at)
     }
 }

@@ -8,7 +8,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use kafka::command::{Command, TransactionCall, TransactionCommand};
+use kafka::command::{NodeCommand, TransactionCall};
 use kafka::ids::NodeId;
 use kafka::producer::Producer;
 use kafka::time::Micros;
@@ -67,10 +67,7 @@ impl Verb<String> for verb::CommitPrepared {
             let what = format!("no transaction is prepared with the `transactional.id` of {name}");
             return refuse(what, "add a `prepare_transaction` step before this one");
         };
-        let Process::Producer(new) = run.world.process_mut(node) else {
-            unreachable!("the node is a producer")
-        };
-        if !new.resume_transaction(identity) {
+        if !producer(run, node).can_resume_transaction() {
             let what = format!("{name} has already called `initTransactions`");
             return refuse(what, "`kill` and `restart` it first, or use another producer with the same id");
         }
@@ -78,7 +75,7 @@ impl Verb<String> for verb::CommitPrepared {
         run.applications.resumed.insert(node);
         run.world.checks.ledger.transactions.resume(node, number);
         run.sends.calls.made(node, TransactionCall::Commit);
-        run.world.command(node, Command::Transaction(TransactionCommand::Commit));
+        run.world.submit(node, NodeCommand::CommitPrepared(identity));
         Ok(())
     }
 

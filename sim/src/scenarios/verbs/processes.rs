@@ -9,7 +9,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::words::Role;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 
 const RUNS: &[Status] = &[Status::Up, Status::Paused];
@@ -124,7 +124,7 @@ impl Verb<Role> for verb::Shutdown {
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.process_in(whom, RUNS, &at.argument)?;
         run.heading(&format!("shut down {node_name} cleanly"));
-        run.world.command(node, Command::ShutDown);
+        run.world.submit(node, NodeCommand::ShutDown);
         Ok(())
     }
 
@@ -176,7 +176,7 @@ impl Verb<Role> for verb::Fence {
                 Problem::new("cannot fence the broker: there is no active controller at this point");
             return Err(Stop::Bad((at.argument.clone(), problem)));
         };
-        run.world.command(by, Command::ExpireSession(node));
+        run.world.submit(by, NodeCommand::ExpireSession(node));
         Ok(())
     }
 }
@@ -197,7 +197,7 @@ impl Verb<Role> for verb::ExpireSession {
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.find(whom, &at.argument)?;
         run.heading(&format!("expire the ZooKeeper session of {node_name}"));
-        run.world.command(NodeId::ZOOKEEPER, Command::ExpireSession(node));
+        run.world.submit(NodeId::ZOOKEEPER, NodeCommand::ExpireSession(node));
         Ok(())
     }
 }

@@ -11,7 +11,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
 use crate::scenarios::text::strict::{is_default, objects, words};
 use crate::scenarios::words::{Role, Setting};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::BrokerId;
 use kafka::messages::update_features::UpgradeType;
 use kafka::metadata::features;
@@ -159,7 +159,8 @@ impl Verb<SetFeature> for verb::SetFeature {
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
         let (feature, new_level) = (&set.feature, &set.level.0);
         let text = format!("{upgrade_or_downgrade} {feature} to {new_level}");
-        let command = Command::UpdateFeature { feature: set.feature.as_str().into(), level, upgrade_type };
+        let command =
+            NodeCommand::UpdateFeature { feature: set.feature.as_str().into(), level, upgrade_type };
         run.order(&text, command, refused, at)
     }
 }
@@ -189,7 +190,12 @@ impl Verb<ChangeVoter> for verb::AddVoter {
     fn act(change: &ChangeVoter, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, controller) = run.find(&change.controller, &at.argument.key("controller"))?;
         let voter = run.look().as_voter(node);
-        run.order(&format!("add {controller} as a voter"), Command::AddVoter(voter), change.refused(run), at)
+        run.order(
+            &format!("add {controller} as a voter"),
+            NodeCommand::AddVoter(voter),
+            change.refused(run),
+            at,
+        )
     }
 }
 
@@ -205,7 +211,7 @@ impl Verb<ChangeVoter> for verb::RemoveVoter {
     fn act(change: &ChangeVoter, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, controller) = run.find(&change.controller, &at.argument.key("controller"))?;
         let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
-        let command = Command::RemoveVoter(id, run.look().listed_directory(id));
+        let command = NodeCommand::RemoveVoter(id, run.look().listed_directory(id));
         run.order(&format!("remove {controller} from the voters"), command, change.refused(run), at)
     }
 }

@@ -16,7 +16,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::Bandwidth;
 use crate::scenarios::words::{Many, Partition, Table};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::config::ThrottleSide;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use schemars::JsonSchema;
@@ -85,27 +85,27 @@ fn set_replicas(
     run: &Runner<'_>,
     topic: Topic,
     list: impl Fn(ThrottleSide) -> Option<String>,
-) -> Option<Command> {
+) -> Option<NodeCommand> {
     let current = run.world.nodes.control_plane().topic_settings(topic);
     let settings = changes(&current, ThrottleSide::ALL.map(|side| (side.replicas_setting(), list(side))))?;
-    Some(Command::AlterTopicConfig { topic, settings })
+    Some(NodeCommand::AlterTopicConfig { topic, settings })
 }
 
 /// Returns the command that sets or removes both throttle rates of a broker, unless that would change nothing.
-fn set_rates(run: &Runner<'_>, broker: BrokerId, rate: Option<u64>) -> Option<Command> {
+fn set_rates(run: &Runner<'_>, broker: BrokerId, rate: Option<u64>) -> Option<NodeCommand> {
     let wanted = ThrottleSide::ALL.map(|side| (side.rate_setting(), rate.map(|rate| rate.to_string())));
     let settings = match broker_settings(run, Some(broker)) {
         Some(current) => changes(&current, wanted)?,
         None => wanted.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
     };
-    Some(Command::AlterBrokerConfig {
+    Some(NodeCommand::AlterBrokerConfig {
         broker: Some((broker, run.world.nodes.broker_node(broker)?)),
         settings,
     })
 }
 
 /// Returns the commands that set the replica lists and the rates for a `throttle` step.
-fn throttle_commands(step: &Throttle, run: &Runner<'_>) -> Vec<Command> {
+fn throttle_commands(step: &Throttle, run: &Runner<'_>) -> Vec<NodeCommand> {
     let moves = moves(step, run);
     let list = |topic: Topic, side| {
         let replicas = moves.iter().filter(|(of, _)| of.topic == topic).flat_map(|(of, replicas)| {
@@ -167,7 +167,7 @@ fn in_progress(run: &Runner<'_>) -> Vec<String> {
 
 /// Returns the commands that remove the throttles of a reassignment (`clearAllThrottles`). They remove the rates of all
 /// live brokers and of the partitions' replicas, and the replica lists of the partitions' topics.
-fn removal_commands(of: &Many<Partition>, run: &Runner<'_>) -> Vec<Command> {
+fn removal_commands(of: &Many<Partition>, run: &Runner<'_>) -> Vec<NodeCommand> {
     let look = run.look();
     let is_replica =
         |broker| of.0.iter().any(|Partition(partition)| look.assigned(*partition).contains(&broker));

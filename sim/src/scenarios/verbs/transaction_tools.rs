@@ -10,7 +10,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::words::{Partition, Table};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::messages::ApiKey;
 use kafka::transaction::records::TransactionState;
 
@@ -50,7 +50,7 @@ impl Verb<Table<TransactionStateWord>> for verb::ListTransactions {
         let listed = |run: &Runner<'_>| {
             in_words(run.applications.listed.iter().map(|one| (&*one.transactional_id, one.state)))
         };
-        run.order_list(("list transactions", Command::ListTransactions), wanted, listed, at)
+        run.order_list(("list transactions", NodeCommand::ListTransactions), wanted, listed, at)
     }
 }
 
@@ -66,7 +66,7 @@ impl Verb<String> for verb::DescribeTransaction {
     fn act(id: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         run.order(
             &format!("describe transactional id {id}"),
-            Command::DescribeTransaction(id.clone()),
+            NodeCommand::DescribeTransaction(id.clone()),
             None,
             at,
         )
@@ -84,7 +84,7 @@ impl Verb<Partition> for verb::DescribeProducers {
 
     fn act(partition: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let text = format!("describe the producers of {partition}");
-        run.order(&text, Command::DescribeProducers(partition.0), None, at)
+        run.order(&text, NodeCommand::DescribeProducers(partition.0), None, at)
     }
 }
 
@@ -109,6 +109,6 @@ impl Verb<Partition> for verb::AbortTransaction {
 
     fn act(of: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let text = format!("abort the oldest open transaction in {partition}", partition = of.0);
-        run.order(&text, Command::AbortTransaction(of.0), None, at)
+        run.order(&text, NodeCommand::AbortTransaction(of.0), None, at)
     }
 }

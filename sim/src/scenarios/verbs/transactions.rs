@@ -13,7 +13,7 @@ use crate::scenarios::source::{Found, Path, Segment};
 use crate::scenarios::step::Step;
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Destination, Many, Partition, Setting, Table};
-use kafka::command::{Command, TransactionCommand};
+use kafka::command::{NodeCommand, TransactionCommand};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
@@ -191,7 +191,7 @@ fn call(
     for node in nodes {
         run.sends.calls.made(node, command.call());
         run.calls(node, command.call(), at);
-        run.world.command(node, Command::Transaction(command.clone()));
+        run.world.submit(node, NodeCommand::Transaction(command.clone()));
     }
     Ok(())
 }
@@ -423,7 +423,7 @@ impl Verb<Transform> for verb::Transform {
             "transform {input_topic} into {output_topic}, {how}: {consumer_producer_pairs}"
         ));
         for (pair, guarantee) in nodes.chunks_exact(2).zip(guarantees) {
-            let options = run.options_of(pair[0]);
+            let options = run.applications.behaviour(pair[0]);
             if guarantee == Guarantee::Transactions
                 && (!options.throws_on.is_empty() || options.throws_every.is_some())
             {

@@ -4,7 +4,7 @@
 //! Commands get a line only in the story of a scenario, at the highest level of detail.
 
 use super::live::shortened;
-use super::{Fact, Known, MessageEvent, Moment, Recorder, line};
+use super::{Fact, Known, MessageEvent, Origin, Recorder, line};
 use crate::base::facts::EventId;
 use crate::observers::trace::fact::{word, word_command};
 use crate::observers::trace::kept::Kept;
@@ -96,7 +96,7 @@ impl Recorder {
         command: &NodeCommand,
         Known { nodes, ledger }: Known<'_>,
     ) {
-        if self.is_live() || !self.telling {
+        if self.is_live() || !self.has_begun {
             return;
         }
         let (at, before) = (nodes.now, EventId(event.0.saturating_sub(1)));
@@ -109,7 +109,7 @@ impl Recorder {
         let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
         let Some(wording) = word_command(command, &scene) else { return };
         let lanes = self.lanes.draw(before, nodes);
-        let line = line(Moment { at, event, cause }, Kept::of_command(command), wording, lanes, &scene);
+        let line = line(Origin { at, event, cause }, Kept::of_command(command), wording, lanes, &scene);
         self.add(line, None);
     }
 }

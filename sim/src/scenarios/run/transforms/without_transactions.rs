@@ -12,8 +12,8 @@ use crate::scenarios::run::Runner;
 use crate::scenarios::run::sends::Payload;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::words::Many;
-use kafka::command::{Command, Delivery, MemberCommand, SendId};
-use kafka::consumer::application::{Commits, Processing};
+use kafka::command::{Delivery, MemberCommand, NodeCommand, SendId};
+use kafka::consumer::application::Commits;
 use kafka::ids::NodeId;
 use std::collections::BTreeSet;
 
@@ -51,12 +51,13 @@ impl Runner<'_> {
         (own.stage, own.output, own.returned) = (Stage::Polls, Output::default(), Poll::default());
         let (consumer, flushes, topics) =
             (own.consumer, own.guarantee == Guarantee::Flushes, Many(vec![own.from.clone()]));
-        self.change_options(consumer, |options| options.flushes_before_commit = flushes);
+        let mut behaviour = self.applications.behaviour(consumer);
+        let flushed = std::mem::replace(&mut behaviour.flushes_before_commit, flushes);
         if flushes {
-            self.process(
-                consumer,
-                Processing { commits: Commits::AfterWork, ..self.applications.does(consumer) },
-            );
+            behaviour.processing.commits = Commits::AfterWork;
+        }
+        if flushes || flushed {
+            self.set_application(consumer, behaviour);
         }
         self.subscribe(consumer, to_topics(&topics));
     }
@@ -70,10 +71,12 @@ impl Runner<'_> {
             for command in
                 self.sends.produce(own.producer, own.to, Payload::Named(vec![value]), key.as_deref())
             {
-                if let Command::Produce { send, .. } | Command::ProduceEach { first: send, .. } = command {
+                if let NodeCommand::Produce { send, .. } | NodeCommand::ProduceEach { first: send, .. } =
+                    command
+                {
                     own.output.unacknowledged.insert(send);
                 }
-                self.world.command(own.producer, command);
+                self.world.submit(own.producer, command);
             }
         }
         let Some(application) = self.world.nodes.member(own.consumer).map(|member| &member.application)
