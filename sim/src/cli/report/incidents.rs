@@ -80,6 +80,10 @@ pub(super) struct Subject {
     own: OwnApplications,
     rules: Table<String>,
     pub era: Era,
+    /// The cluster with the overridden settings, and without any steps.
+    pub cluster: ValidScenario,
+    /// The `min.insync.replicas` of each topic before any upgrade.
+    pub minimums: BTreeMap<String, usize>,
     /// The release to which the incident `rolling-upgrade` upgrades.
     target: Option<Era>,
     /// The broker that leads the most partitions.
@@ -98,6 +102,8 @@ impl Subject {
             own,
             rules: ready.scenario().rules.clone(),
             era: Era::of(first_era(ready).release),
+            cluster: ready.clone(),
+            minimums: BTreeMap::new(),
             target: target.cloned(),
             busiest: String::new(),
             removed: Vec::new(),
@@ -105,6 +111,7 @@ impl Subject {
         subject.add_traffic(&ready.parsed.source.name)?;
         subject.own.extend_workloads(TRAFFIC);
         subject.place_replicas(set)?;
+        subject.cluster = subject.validated(Vec::new(), "set-up", set)?;
         Ok(subject)
     }
 
@@ -159,6 +166,11 @@ impl Subject {
             for replicas in assignment.iter().filter(|_| !name.starts_with("__")) {
                 *leaderships.entry(replicas[0]).or_insert(0) += 1;
             }
+            let mut replicas =
+                world.nodes.brokers().filter_map(|(_, broker)| broker.replica(TopicPartition::new(name, 0)));
+            self.minimums.extend(
+                replicas.next().map(|replica| (name.clone(), replica.log.config().min_insync_replicas)),
+            );
             (spec.assignment, spec.partitions, spec.replication_factor) = (Some(assignment), None, None);
         }
         let busiest = leaderships.into_iter().rev().max_by_key(|(_, count)| *count);
@@ -184,7 +196,7 @@ impl Subject {
             removed.extend(settings.0.extract_if(.., |(name, _)| is_removed(name)).map(|(name, _)| name));
         }
         after.removed = removed.into_iter().collect();
-        after
+        after.cluster = after
             .validated(Vec::new(), "set-up", set)
             .map_err(|problem| problem.help("this error occurs after the upgrade"))?;
         Ok(after)
@@ -244,11 +256,6 @@ impl Subject {
         self.own.warning()
     }
 
-    /// Returns the cluster without any steps.
-    pub fn cluster(&self, set: &[Given]) -> ValidScenario {
-        self.validated(Vec::new(), "set-up", set).expect("the cluster was validated when it was read")
-    }
-
     /// Returns the records per second of all workloads.
     pub fn rate(&self) -> u64 {
         let rate = |step: &Step| match step {
@@ -260,7 +267,7 @@ impl Subject {
 
     /// Returns a sentence that describes an incident, and its steps.
     pub fn steps_of(&self, incident: Incident) -> Result<(String, Value), String> {
-        let (ready, broker) = (self.cluster(&[]), &self.busiest);
+        let (ready, broker) = (&self.cluster, &self.busiest);
         let uses_kraft = has_quorum(ready.scenario(), &self.era);
         let is_separate = uses_kraft && self.own.cluster.controllers != Some(Controllers::Combined);
         let controllers = if is_separate { ready.names.controllers.as_slice() } else { &[] };
@@ -299,7 +306,7 @@ impl Subject {
                 let nodes: Vec<String> = std::iter::once(format!("rack {rack}")).chain(lost).collect();
                 (
                     format!(
-                        "The power fails for 45 s in {}, so no connection is closed",
+                        "The power fails for 45 s in {}. The other nodes see no closed connections, only timeouts",
                         nodes.join(" and ")
                     ),
                     outage(json!({ "power_off": nodes }), json!({ "restart": nodes })),

@@ -45,7 +45,7 @@ pub(super) fn text(findings: &Findings<'_>) -> String {
             "rolling_upgrade": row(&upgraded.roll, false, None),
             "incidents": rows(&upgraded.rows, true, None),
         })),
-        "risks": super::risks::of(&subject.cluster(&arguments.settings.set)),
+        "risks": super::risks::of(subject),
         "left_out": subject.left_out(),
         "limits": markdown::limits(findings),
     });

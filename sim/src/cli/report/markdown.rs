@@ -85,8 +85,8 @@ fn setting((name, value): &Given) -> String {
 }
 
 /// Describes the cluster and its traffic in one sentence.
-pub(super) fn cluster(Findings { arguments, subject, .. }: &Findings<'_>) -> String {
-    let ready = subject.cluster(&arguments.settings.set);
+pub(super) fn cluster(Findings { subject, .. }: &Findings<'_>) -> String {
+    let ready = &subject.cluster;
     let names = &ready.names;
     let partitions =
         names.topics.iter().filter(|(name, _)| !name.starts_with("__")).map(|(_, count)| *count as u64);
@@ -99,7 +99,7 @@ pub(super) fn cluster(Findings { arguments, subject, .. }: &Findings<'_>) -> Str
         records_per_second: subject.rate(),
         consumers: consumers as u64,
     };
-    format!("{}: {size}{set}.", cluster_size::release(&subject.era, Features::of(&ready).kraft))
+    format!("{}: {size}{set}.", cluster_size::release(&subject.era, Features::of(ready).kraft))
 }
 
 /// Lists the incidents in which a count is above zero, such as `7 in rack loss`.
@@ -202,12 +202,12 @@ fn problems(rows: &[Row]) -> Vec<String> {
 }
 
 /// Returns what a reader must know before trusting the figures.
-fn warnings(Findings { arguments, subject, rows, .. }: &Findings<'_>) -> Vec<String> {
+fn warnings(Findings { subject, rows, .. }: &Findings<'_>) -> Vec<String> {
     let calm = measured(rows).find(|(incident, _)| *incident == Incident::Nothing);
     let lagging = calm.filter(|(_, cost)| cost.longest_processing() > LONG_WAIT).map(|(_, cost)| {
         format!("**Even without an incident,** consumers wait up to {}.", time(cost.longest_processing()))
     });
-    let risks = risks::of(&subject.cluster(&arguments.settings.set));
+    let risks = risks::of(subject);
     let risks = risks.iter().map(|risk| format!("**Risk:** {}.", plain(risk)));
     let left_out =
         subject.left_out().map(|warning| format!("**Left out:** {}.", plain(&warning.replace('`', ""))));

@@ -136,9 +136,8 @@ pub(super) fn advice(subject: &Subject, rows: &[Row], set: &[Given], seeds: &Ran
         rows.iter().filter_map(|row| Some((row.incident, row.runs.as_ref().ok()?))).collect();
     worst.sort_by_key(|(_, runs)| Reverse(runs.of_seed.harm()));
     worst.truncate(TRIED_ON);
-    let cluster = subject.cluster(set);
     let scenarios = |candidate: &'static Candidate| {
-        belongs_to_somebody(&cluster.names, candidate.name, &subject.era).ok()?;
+        belongs_to_somebody(&subject.cluster.names, candidate.name, &subject.era).ok()?;
         let set = with(set, Some(&candidate.setting()));
         let all: Vec<ValidScenario> =
             worst.iter().map(|(it, _)| subject.scenario(*it, &set).ok()).collect::<Option<_>>()?;

@@ -1,24 +1,22 @@
 //! Finds the settings that allow a loss or an outage. Many of these need a rarer failure than the standard incidents.
 
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Setting, Table};
+use super::incidents::Subject;
 use crate::tools::upgrade::{Features, producers_with_weak_acks};
 
-/// Returns one sentence for each risk. The replicas of the file's topics must have been assigned.
-pub(super) fn of(ready: &ValidScenario) -> Vec<String> {
+/// Returns one sentence for each risk.
+pub(super) fn of(Subject { cluster: ready, minimums, .. }: &Subject) -> Vec<String> {
     let cluster = &ready.scenario().cluster;
-    let number = |settings: &Table<Setting>, name: &str| settings.get(name)?.0.trim().parse::<usize>().ok();
     // The topics for which `is_risky` holds. It takes the replication factor and `min.insync.replicas`.
     let topics = |is_risky: fn(usize, usize) -> bool| {
-        let risky = cluster.topics.0.iter().filter(|(_, spec)| {
+        let risky = cluster.topics.0.iter().filter(|(name, spec)| {
             let replicas = spec.assignment.iter().flatten().next().map_or(1, Vec::len);
-            let minimum = [&spec.settings, &cluster.settings].into_iter().find_map(|it| number(it, MINIMUM));
-            is_risky(replicas, minimum.unwrap_or(1))
+            minimums.get(name).is_some_and(|minimum| is_risky(replicas, *minimum))
         });
         risky.map(|(name, _)| name.as_str()).collect::<Vec<_>>()
     };
     let mut single = topics(|replicas, _| replicas == 1);
-    let has_single_offsets = number(&cluster.settings, "offsets.topic.replication.factor") == Some(1);
+    let has_single_offsets =
+        cluster.settings.get("offsets.topic.replication.factor").is_some_and(|factor| factor.0.trim() == "1");
     single.extend(has_single_offsets.then_some("__consumer_offsets"));
     let risks = [
         (
@@ -47,5 +45,3 @@ pub(super) fn of(ready: &ValidScenario) -> Vec<String> {
     let unclean = "An unclean leader election, which is enabled, can lose acknowledged records";
     risks.chain(Features::of(ready).unclean_election.then(|| unclean.to_owned())).collect()
 }
-
-const MINIMUM: &str = "min.insync.replicas";

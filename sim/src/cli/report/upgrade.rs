@@ -54,8 +54,8 @@ impl Upgraded {
         let (set, seeds) = (&arguments.settings.set, &arguments.seeds);
         let roll = costs::rows(before, &[Incident::RollingUpgrade], set, seeds, "the upgrade").remove(0);
         let rows = costs::rows(&subject, &Incident::STANDARD, set, seeds, "incidents after the upgrade");
-        let (cluster, (from, to)) = (before.cluster(set), (before.era.release, subject.era.release));
-        let (features, kraft_after) = (Features::of(&cluster), Features::of(&subject.cluster(set)).kraft);
+        let (cluster, (from, to)) = (&before.cluster, (before.era.release, subject.era.release));
+        let (features, kraft_after) = (Features::of(cluster), Features::of(&subject.cluster).kraft);
         let upgrade = Upgrade::between(from, to);
         let applies = |fix: &&&Fix| fix.side == Side::Broker && features.is_affected_by(fix, kraft_after);
         let (gone, new) = (upgrade.gone.iter().filter(applies), upgrade.new.iter().filter(applies));
@@ -94,7 +94,7 @@ impl Upgraded {
                 .map(|fix| in_words(fix, fix.before))
                 .collect(),
             removed_settings: subject.removed.clone(),
-            changed_defaults: changed_defaults(&upgrade, &cluster),
+            changed_defaults: changed_defaults(&upgrade, cluster),
             fixed_bugs: Vec::from_iter(
                 gone.filter(|fix| !fix.has_price() && fix.weight == Weight::Outcome)
                     .map(|fix| in_words(fix, fix.before)),

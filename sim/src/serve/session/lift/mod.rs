@@ -165,37 +165,49 @@ impl Lifter {
 
     /// If `step` names real clients, returns one copy of it for each built-in client that replaces them.
     fn with_built_in_names(&self, step: &Value) -> Vec<Value> {
-        let mut step = step.clone();
         // Make only one copy of a `when` step or of a fault named with `as`. More would repeat its steps or its name.
         let has_name =
             step.as_object().into_iter().flatten().any(|(_, argument)| argument.get("as").is_some());
         let most = if has_name || step.get("when").is_some() { 1 } else { usize::MAX };
-        let Some(external) = first_external_name(&mut step).map(|name| name.clone()) else {
-            return vec![step];
-        };
-        let replaced = |name: &str| {
-            let mut step = step.clone();
-            *first_external_name(&mut step).expect("the step names a real client") = name.to_owned();
-            self.with_built_in_names(&step)
-        };
-        self.clients.replacing(&external).take(most).flat_map(replaced).collect()
+        let Some((pointer, external)) = first_external_name(step) else { return vec![step.clone()] };
+        let replaced = |name: &str| self.with_built_in_names(&with_text(step, &pointer, name));
+        self.clients.replacing(external).take(most).flat_map(replaced).collect()
     }
 }
 
-/// Returns the first node name in a step that means real clients: `clients` or `client:ID`. Only keys that can hold
-/// node names are searched, because a topic or a group can also be named `clients`.
-fn first_external_name(value: &mut Value) -> Option<&mut String> {
-    const WITH_NODES: [&str; 12] =
-        ["cut", "heal", "reset", "slow_link", "hold", "drop", "delay", "when", "do", "from", "to", "between"];
+/// Returns the first node name in a step that means real clients, `clients` or `client:ID`, with its JSON pointer.
+/// `skip` keeps such names, because it takes no built-in clients.
+fn first_external_name(step: &Value) -> Option<(String, &str)> {
+    let mut all = texts(step, "").into_iter().filter(|_| step.get("skip").is_none());
+    all.find(|(pointer, text)| is_external_name(text) && is_node(step, pointer))
+}
+
+/// Returns all strings in a JSON value at `pointer`, each with its own pointer.
+fn texts<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a str)> {
+    let below = |key: &str, value: &'a Value| {
+        texts(value, &format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1")))
+    };
     match value {
-        Value::String(name) if is_external_name(name) => Some(name),
-        Value::Array(values) => values.iter_mut().find_map(first_external_name),
-        Value::Object(entries) => entries
-            .iter_mut()
-            .filter(|(key, _)| WITH_NODES.contains(&key.as_str()))
-            .find_map(|(_, value)| first_external_name(value)),
-        _ => None,
+        Value::String(text) => vec![(pointer.to_owned(), text.as_str())],
+        Value::Array(values) => {
+            values.iter().enumerate().flat_map(|(index, value)| below(&index.to_string(), value)).collect()
+        }
+        Value::Object(entries) => entries.iter().flat_map(|(key, value)| below(key, value)).collect(),
+        _ => Vec::new(),
     }
+}
+
+/// Returns whether the grammar reads the string at `pointer` as a node. A topic, a group or a record can also be named
+/// `clients`, but only the name of a node is converted to lower case.
+fn is_node(step: &Value, pointer: &str) -> bool {
+    let parsed = serde_json::from_value::<Step>(with_text(step, pointer, "NODE"));
+    parsed.is_ok_and(|parsed| json!(parsed).pointer(pointer).is_some_and(|name| name == "node"))
+}
+
+fn with_text(step: &Value, pointer: &str, text: &str) -> Value {
+    let mut step = step.clone();
+    *step.pointer_mut(pointer).expect("the pointer was found in this step") = text.into();
+    step
 }
 
 /// Adds the topic of `partition` to `topics` if a real client has created it. Returns whether built-in clients can use
@@ -222,4 +234,33 @@ fn add_topic(
         created.assignment.extend(added.map(|replicas| replicas.iter().map(|broker| broker.0).collect()));
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn external_name(step: Value) -> Option<String> {
+        let written = json!(serde_json::from_value::<Step>(step).expect("the step is valid"));
+        first_external_name(&written).map(|(_, name)| name.to_owned())
+    }
+
+    #[test]
+    fn real_clients_are_found_wherever_a_step_names_a_node() {
+        for step in [
+            json!({ "cut": { "between": ["broker-0", "client:a"] } }),
+            json!({ "heal": { "from": "client:a", "to": "broker-0" } }),
+            json!({ "reset": { "between": [["broker-1", "client:a"], "broker-0"] } }),
+            json!({ "hold": { "api": "Produce", "from": "client:a" } }),
+            json!({ "drop": { "api": "Produce", "to": "client:a" } }),
+            json!({ "delay": { "api": "Produce", "from": "client:a", "by": "1s" } }),
+        ] {
+            assert_eq!(external_name(step.clone()).as_deref(), Some("client:a"), "{step}");
+        }
+    }
+
+    #[test]
+    fn a_topic_or_a_record_that_is_named_clients_is_not_a_real_client() {
+        assert_eq!(external_name(json!({ "produce": { "to": "clients", "value": "clients" } })), None);
+    }
 }
