@@ -36,6 +36,7 @@ pub mod ledger;
 pub mod memory;
 pub(crate) mod not_judged;
 pub mod properties;
+mod quorum_change;
 mod replica_change;
 mod spans;
 mod stored_logs;
@@ -622,33 +623,6 @@ impl Checks {
             producer_order::on_delivery(*node, delivery, history, &mut context);
             committed_read::on_delivery(*node, delivery, history, &mut context);
             fenced_producer::on_delivery(delivery, history, &mut context);
-        }
-    }
-
-    fn check_quorum(
-        &mut self,
-        observed: Observed<'_>,
-        leading: Option<&quorum_seen::Leading<'_>>,
-        nodes: &Nodes,
-        findings: &mut Vec<Finding>,
-    ) {
-        let Checks { force, history, ledger, quorum, unfenced_isr, .. } = self;
-        for (node, process_event) in observed.lives {
-            quorum.on_process_event(*node, *process_event, nodes);
-        }
-        if observed.controller.is_none() {
-            return;
-        }
-        let (at, event) = (observed.at, observed.event);
-        let mut context = Context { at, event, nodes, ledger, force, findings };
-        if unfenced_isr.is_behind(nodes) {
-            unfenced_isr.observe(history, &mut context);
-        }
-        if let Some(leading) = leading {
-            one_quorum_leader::on_leading(leading, quorum, &mut context);
-            committed_metadata::on_leading(leading, quorum, &mut context);
-            quorum_high_watermark::on_leading(leading, quorum, &mut context);
-            quorum.record(leading);
         }
     }
 

@@ -1,0 +1,37 @@
+//! Runs the checkers that apply after an event of a KRaft controller.
+
+use super::memory::quorum_seen::Leading;
+use super::properties::{committed_metadata, one_quorum_leader, quorum_high_watermark};
+use super::{Checks, Context, Finding};
+use crate::base::facts::Observed;
+use crate::base::nodes::Nodes;
+
+impl Checks {
+    #[inline]
+    pub(super) fn check_quorum(
+        &mut self,
+        observed: Observed<'_>,
+        leading: Option<&Leading<'_>>,
+        nodes: &Nodes,
+        findings: &mut Vec<Finding>,
+    ) {
+        let Checks { force, history, ledger, quorum, unfenced_isr, .. } = self;
+        for (node, process_event) in observed.lives {
+            quorum.on_process_event(*node, *process_event, nodes);
+        }
+        if observed.controller.is_none() {
+            return;
+        }
+        let (at, event) = (observed.at, observed.event);
+        let mut context = Context { at, event, nodes, ledger, force, findings };
+        if unfenced_isr.is_behind(nodes) {
+            unfenced_isr.observe(history, &mut context);
+        }
+        if let Some(leading) = leading {
+            one_quorum_leader::on_leading(leading, quorum, &mut context);
+            committed_metadata::on_leading(leading, quorum, &mut context);
+            quorum_high_watermark::on_leading(leading, quorum, &mut context);
+            quorum.record(leading);
+        }
+    }
+}
