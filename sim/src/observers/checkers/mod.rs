@@ -366,10 +366,17 @@ impl Checks {
     /// Stops checking the protocol invariants that are newer than a broker in `spec`, after a downgrade. An upgrade
     /// adds none, because the logs still have what the earlier release wrote.
     pub(crate) fn keep_only_those_of(&mut self, spec: &WorldSpec, in_force: &[String]) {
-        let other = Checks::checked_in(spec, in_force);
-        let differing = PROPERTIES.iter().filter(|info| self.force[info.number] != other[info.number]);
-        Arc::make_mut(&mut self.release_dependent).extend(differing.map(|info| info.name));
-        self.force = self.force.iter().zip(other.iter()).map(|(own, other)| *own && *other).collect();
+        let before = std::mem::take(&mut self.force);
+        let allowed = Checks::checked_in(spec, in_force);
+        self.force = before.iter().zip(allowed.iter()).map(|(before, allowed)| *before && *allowed).collect();
+        let newest =
+            spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| node.era.release).max();
+        let is_guaranteed =
+            |info: &PropertyInfo| newest.is_some_and(|release| release.is_in(&[(info.since, Release::NEXT)]));
+        let unchecked = PROPERTIES
+            .iter()
+            .filter(|info| !self.force[info.number] && (before[info.number] || is_guaranteed(info)));
+        Arc::make_mut(&mut self.release_dependent).extend(unchecked.map(|info| info.name));
     }
 
     /// Creates a `Checks` that checks no property and only records what producers sent.

@@ -10,7 +10,10 @@
 use super::Checks;
 use super::memory::committed_log::CommittedLog;
 use super::memory::log_life::LogLife;
-use super::properties::{compacted_replicas_agree, compaction_keeps_latest, isr_refills, retention_allows};
+use super::properties::{
+    committed_metadata, compacted_replicas_agree, compaction_keeps_latest, isr_refills, one_quorum_leader,
+    quorum_high_watermark, retention_allows, unfenced_isr,
+};
 use crate::base::nodes::Nodes;
 use kafka::config::TopicConfig;
 use kafka::coordinator::is_internal;
@@ -19,6 +22,14 @@ use kafka::time::{Micros, Time};
 
 /// Kafka's default for `retention.ms`, which is 7 days in every release.
 const DEFAULT_RETENTION: Micros = Micros::from_millis(7 * 24 * 3_600_000);
+
+/// The properties that say nothing about a cluster with ZooKeeper.
+const OF_KRAFT: [&str; 4] = [
+    one_quorum_leader::INFO.name,
+    committed_metadata::INFO.name,
+    quorum_high_watermark::INFO.name,
+    unfenced_isr::INFO.name,
+];
 
 const NOTHING_COMPACTED: &str = "compaction removed no records";
 
@@ -61,7 +72,11 @@ impl Checks {
                     reason,
                 }));
             };
-            for property in self.release_dependent.iter() {
+            for property in self
+                .release_dependent
+                .iter()
+                .filter(|name| !(nodes.has_zookeeper() && OF_KRAFT.contains(name)))
+            {
                 add(property, Some("not guaranteed in every release of this run"));
             }
             add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));

@@ -248,7 +248,7 @@ mod tests {
     #[test]
     fn real_clients_are_found_wherever_a_step_names_a_node() {
         for step in [
-            json!({ "cut": { "between": ["broker-0", "client:a"] } }),
+            json!({ "cut": { "from": "broker-0", "to": ["broker-1", "client:a"] } }),
             json!({ "heal": { "from": "client:a", "to": "broker-0" } }),
             json!({ "reset": { "between": [["broker-1", "client:a"], "broker-0"] } }),
             json!({ "hold": { "api": "Produce", "from": "client:a" } }),
