@@ -4,8 +4,8 @@
 //! 2. A broker that is shutting down, or whose ports are closed during start-up, closes the connection.
 //! 3. A broker that is still starting parks the request until it runs.
 //! 4. A request on a connection that a client quota has muted waits for the end of the throttle time.
-//! 5. [`Broker::dispatch`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
-//!    does not compile until it has a handler for both control planes.
+//! 5. [`Broker::dispatch`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new
+//!    API does not compile until it has a handler for both control planes.
 
 use super::Broker;
 use super::cluster_metadata::describe_topic_partitions;

@@ -230,8 +230,7 @@ pub fn plain_name(rule: &str) -> Option<&'static str> {
     PLAIN_NAMES.iter().find(|(original, _)| *original == rule).map(|(_, plain)| *plain)
 }
 
-/// Converts the alias of a rule to its [`Rule::NAME`]. Returns any
-/// other text unchanged.
+/// Converts the alias of a rule to its [`Rule::NAME`]. Returns any other text unchanged.
 pub fn original_name(rule: &str) -> &str {
     PLAIN_NAMES.iter().find(|(_, plain)| *plain == rule).map_or(rule, |(original, _)| *original)
 }

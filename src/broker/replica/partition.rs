@@ -119,8 +119,8 @@ impl Partition {
         }
     }
 
-    /// Checks that this replica may serve a request (Kafka's `getLocalLog`). `request_epoch` is the current leader epoch that
-    /// the sender put in the request.
+    /// Checks that this replica may serve a request (Kafka's `getLocalLog`). `request_epoch` is the current leader
+    /// epoch that the sender put in the request.
     ///
     /// # Errors
     /// If the request's leader epoch does not match the replica's (checked first). Also if the replica has no role yet,

@@ -17,8 +17,8 @@ rule! {
 }
 
 impl Fencing {
-    /// Checks the leader epoch of a request (`request_epoch`) against the replica's `own` epoch. A request without an epoch is
-    /// never rejected (`Partition.checkCurrentLeaderEpoch`).
+    /// Checks the leader epoch of a request (`request_epoch`) against the replica's `own` epoch. A request without an
+    /// epoch is never rejected (`Partition.checkCurrentLeaderEpoch`).
     ///
     /// # Errors
     /// FENCED_LEADER_EPOCH for an older epoch, and UNKNOWN_LEADER_EPOCH for a newer one.

@@ -21,8 +21,9 @@ rule! {
 }
 
 impl LiveBrokers {
-    /// Computes which brokers a broker treats as alive after an UpdateMetadata request. `reported` is the request's list of
-    /// live brokers, and is modified in place to hold the result. `before` is the list that the broker used until now.
+    /// Computes which brokers a broker treats as alive after an UpdateMetadata request. `reported` is the request's
+    /// list of live brokers, and is modified in place to hold the result. `before` is the list that the broker used
+    /// until now.
     pub fn correct(self, reported: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
         match self {
             LiveBrokers::ToldLast => {}

@@ -260,7 +260,10 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
                 topic_partition(hash, change.partition);
                 hash.put_two(change.leader_epoch.0, change.zk_version.0);
                 brokers(hash, &change.new_isr);
-                change.lives.iter().for_each(|life| hash.put(life.map_or(u64::MAX, |life| life.0 as u64)));
+                change
+                    .lives
+                    .iter()
+                    .for_each(|epoch| hash.put(epoch.map_or(u64::MAX, |epoch| epoch.0 as u64)));
             }
         }
         Request::ZooKeeper(request) => zookeeper::request(hash, request),

@@ -334,7 +334,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Err(error) => error.name(era).to_owned(),
         },
         Response::DescribeTransactions(answer) => match &answer.transaction {
-            Ok(told) => transaction_lines::description(told),
+            Ok(described) => transaction_lines::description(described),
             Err(error) => error.name(era).to_owned(),
         },
         Response::AlterReplicaLogDirs(answer) => {

@@ -103,10 +103,11 @@ pub fn moving(all: &[OngoingReassignment]) -> String {
 }
 
 /// Returns the printed line for an event that the KRaft metadata quorum or its controller reports.
-pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
+pub fn note(note: &QuorumNote, context: &Scene<'_>) -> Wording {
     match note {
         QuorumNote::BecameMember { role: "Leader", epoch, .. } => {
-            let voters = scene.nodes.quorum_controller(scene.node).map_or(0, |(_, raft)| raft.voters().len());
+            let voters =
+                context.nodes.quorum_controller(context.node).map_or(0, |(_, raft)| raft.voters().len());
             let majority = voters / 2 + 1;
             let text = match voters {
                 0 | 1 => format!("leads the metadata quorum in epoch {epoch}"),
@@ -158,18 +159,18 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("advances the start of its metadata log to offset {start}"))
         }
         QuorumNote::BrokerRegistered { broker, epoch } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             controller_line(format!("registers {broker}, broker epoch {epoch}"))
         }
         QuorumNote::MetadataVersionUnsupported { level } => {
             controller_line(format!("reads metadata.version {level}, which its release does NOT SUPPORT"))
         }
         QuorumNote::ClusterIdRefused { broker } => {
-            let text = format!("refuses the fetches of {}: INCONSISTENT_CLUSTER_ID", scene.broker(*broker));
+            let text = format!("refuses the fetches of {}: INCONSISTENT_CLUSTER_ID", context.broker(*broker));
             Wording { once: true, ..controller_line(text) }
         }
         QuorumNote::RegistrationRefused { broker, fenced, .. } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             let text = if *fenced {
                 format!(
                     "does not register {broker}: the broker's previous process stopped, but its session has not expired"
@@ -180,24 +181,24 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             Wording { once: true, ..controller_line(text) }
         }
         QuorumNote::HeartbeatRejected { broker, epoch } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             let text =
                 format!("rejects a heartbeat of {broker} with broker epoch {epoch}: STALE_BROKER_EPOCH");
             Wording { once: true, ..controller_line(text) }
         }
         QuorumNote::BrokerFenced { broker, fenced: true } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             controller_line(format!("fences {broker}: that broker cannot be a leader"))
         }
         QuorumNote::BrokerFenced { broker, fenced: false } => {
-            controller_line(format!("unfences {}", scene.broker(*broker)))
+            controller_line(format!("unfences {}", context.broker(*broker)))
         }
         QuorumNote::BrokerLeaves { broker } => {
-            let broker = scene.broker(*broker);
+            let broker = context.broker(*broker);
             controller_line(format!("starts the controlled shutdown of {broker}"))
         }
         QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, at } => {
-            let unclean = if scene.news.is_unclean_election(*partition, *at) { " UNCLEAN" } else { "" };
+            let unclean = if context.news.is_unclean_election(*partition, *at) { " UNCLEAN" } else { "" };
             let leader = match *leader {
                 BrokerId::NONE => "NO leader".to_owned(),
                 leader => format!("leader {leader}"),

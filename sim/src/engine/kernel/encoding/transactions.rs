@@ -129,9 +129,9 @@ pub(super) fn describe(hash: &mut RunningHash, request: &DescribeProducersReques
 
 pub(super) fn described(hash: &mut RunningHash, response: &DescribeProducersResponse) {
     api_header(hash, ApiKey::DescribeProducers, 0, response.partitions.len());
-    for (partition, told) in &response.partitions {
+    for (partition, described) in &response.partitions {
         topic_partition(hash, *partition);
-        result(hash, told, |hash, producers| {
+        result(hash, described, |hash, producers| {
             hash.put(producers.len() as u64);
             for known in producers {
                 producer(hash, known.producer);
@@ -159,9 +159,14 @@ pub(super) fn describe_id(hash: &mut RunningHash, id: &str) {
 
 pub(super) fn described_id(hash: &mut RunningHash, response: &DescribeTransactionsResponse) {
     api_header(hash, ApiKey::DescribeTransactions, 0, 0);
-    result(hash, &response.transaction, |hash, told| {
-        producer(hash, told.producer);
-        hash.put_all([told.state as u64, told.timeout.0, told.start.0 as u64, told.partitions.len() as u64]);
-        told.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
+    result(hash, &response.transaction, |hash, described| {
+        producer(hash, described.producer);
+        hash.put_all([
+            described.state as u64,
+            described.timeout.0,
+            described.start.0 as u64,
+            described.partitions.len() as u64,
+        ]);
+        described.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
     });
 }
