@@ -12,7 +12,7 @@ use crate::messages::alter_configs::AlterConfigsResponse;
 use crate::messages::complete_incremental_alter_configs::{
     CompleteIncrementalAlterConfigsResponse, ConfigOperation,
 };
-use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsResponse};
+use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::{Request, Response};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,11 +37,10 @@ pub(crate) struct ConfigAlteration {
 enum Form {
     AlterConfigs,
     Incremental,
-    CompleteIncremental,
 }
 
 impl ConfigAlteration {
-    /// Reads an AlterConfigs request, or an IncrementalAlterConfigs request in either form.
+    /// Reads an AlterConfigs request, or the complete form of an IncrementalAlterConfigs request.
     pub fn of(request: Request) -> ConfigAlteration {
         let (form, resource, validate_only, operations) = match request {
             Request::AlterConfigs(request) => {
@@ -49,14 +48,8 @@ impl ConfigAlteration {
                     request.settings.into_iter().map(|(name, value)| (name, ConfigOperation::Set(value)));
                 (Form::AlterConfigs, request.resource, request.validate_only, set.collect())
             }
-            Request::IncrementalAlterConfigs(request) => {
-                let operation =
-                    |value: Option<String>| value.map_or(ConfigOperation::Delete, ConfigOperation::Set);
-                let operations = request.settings.into_iter().map(|(name, value)| (name, operation(value)));
-                (Form::Incremental, request.resource, false, operations.collect())
-            }
             Request::CompleteIncrementalAlterConfigs(request) => {
-                (Form::CompleteIncremental, request.resource, request.validate_only, request.operations)
+                (Form::Incremental, request.resource, request.validate_only, request.operations)
             }
             other => unreachable!("{:?} does not alter configs", other.api()),
         };
@@ -67,8 +60,8 @@ impl ConfigAlteration {
     pub fn response(&self, outcome: Result<(), OperatorError>) -> Response {
         match self.form {
             Form::AlterConfigs => AlterConfigsResponse { outcome }.into(),
-            Form::Incremental => IncrementalAlterConfigsResponse { outcome }.into(),
-            Form::CompleteIncremental => CompleteIncrementalAlterConfigsResponse { outcome }.into(),
+
+            Form::Incremental => CompleteIncrementalAlterConfigsResponse { outcome }.into(),
         }
     }
 

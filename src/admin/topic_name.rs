@@ -2,9 +2,10 @@
 
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::Topic;
 use crate::log::log_manager::METADATA_TOPIC;
+use crate::messages::api_error::ApiError;
 
 const MAX_LENGTH: usize = Topic::MAX_NAME_LENGTH;
 
@@ -17,16 +18,26 @@ const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_
 /// with KRaft, because it does not model a topic that shares its directory with the metadata log.
 const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 1), true)];
 
-/// Validates the name of a new topic. Rejects a name that is invalid or reserved.
-pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
-    if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
-        // Up to 3.8.0, Kafka returns the error code TOPIC_AUTHORIZATION_FAILED here. The simulator's `KafkaError` does
-        // not have that code, so INVALID_REQUEST is used instead.
-        return refuse(
+/// The releases that treat a request for the reserved name as unauthorized.
+const RESERVES_BY_AUTHORIZATION: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 9, 0))];
+
+/// Rejects the name of a new topic if it is reserved.
+pub(crate) fn check_not_reserved(name: &str, era: &Era) -> Result<(), ApiError> {
+    if name != METADATA_TOPIC || era.release.look_up(RESERVES_METADATA_TOPIC) != Some(&true) {
+        return Ok(());
+    }
+    Err(match era.release.is_in(RESERVES_BY_AUTHORIZATION) {
+        true => ApiError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."),
+        false => ApiError::new(
             KafkaError::InvalidRequest,
             format!("Creation of internal topic {name} is prohibited."),
-        );
-    }
+        ),
+    })
+}
+
+/// Validates the name of a new topic. Rejects a name that is invalid or reserved.
+pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
+    check_not_reserved(name, era).map_err(OperatorError::of)?;
     validate(name, era)
 }
 

@@ -109,6 +109,9 @@ impl Broker {
             // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, env),
             (Request::Fetch(request), _) => data.replicas.on_fetch(reply_to, from, version, request, env),
+            (Request::CompleteFetch(request), _) => {
+                data.replicas.on_complete_fetch(reply_to, from, version, *request, env)
+            }
             (Request::ListOffsets(request), _) => {
                 data.replicas.on_list_offsets(reply_to, from, version, request, env);
             }

@@ -127,7 +127,7 @@ impl ClientQuotas {
             Request::Produce(produce) => {
                 Charge::Produce { bytes: produce.wire_size(), has_response: produce.acks != Acks::None }
             }
-            Request::Fetch(_) => Charge::Fetch { bytes: 0 },
+            Request::Fetch(_) | Request::CompleteFetch(_) => Charge::Fetch { bytes: 0 },
             _ => Charge::Other,
         };
         if !self.clients.contains_key(client_id) {

@@ -256,7 +256,9 @@ impl Consumer {
         if let Some((_, error)) = refused {
             assigned.transition(FetchState::Stopped);
             let offset = next.unwrap_or(position).offset;
-            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
+            env.note(|| {
+                Note::Client(ClientNote::FetchRefused { partition, offset, error, code: error.into() })
+            });
         }
         if next.is_some() {
             self.subscriptions.move_to_end(partition);
@@ -279,7 +281,7 @@ impl Consumer {
             .expect("the caller has checked that the partition is assigned");
         if assigned.refused.replace(code) != Some(code) {
             let (offset, error) = (fetch_offset, code.closest());
-            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
+            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error, code }));
         }
         match code {
             _ if self.planted.resets_on_any_refusal() => {

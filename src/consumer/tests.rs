@@ -290,7 +290,7 @@ fn before_2_3_a_new_leader_is_read_at_the_same_offset() {
     assert_eq!((sent.to, offsets(&sent)), (NodeId(2), vec![(0, 5)]));
     assert_eq!(asked(&sent)[0].current_leader_epoch, None);
     let (partition, offset, error) = (orders(0), Offset(5), KafkaError::NotLeaderOrFollower);
-    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error }));
+    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error, code: error.into() }));
 }
 
 #[test]
@@ -437,7 +437,7 @@ fn a_corrupt_batch_stops_the_partition() {
     fetched(&mut bench, &sent, vec![batch(5, 1, 2), corrupt]);
     assert_eq!(polled(&mut bench), [(0, 5, 6)]);
     let (partition, offset, error) = (orders(0), Offset(6), KafkaError::CorruptMessage);
-    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error }));
+    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error, code: error.into() }));
     assert_eq!(bench.waiting(ApiKey::Fetch), 0);
 }
 

@@ -236,9 +236,6 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
-    /// The `replica_epoch` value that marks a fetch of the metadata log whose `cluster_id` is that of another cluster.
-    pub(crate) const OTHER_CLUSTER: Option<BrokerEpoch> = Some(BrokerEpoch(-2));
-
     /// Drops the fields that this version of the API does not have.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
         self.keep_to(version);

@@ -263,7 +263,14 @@ macro_rules! messages {
     ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) of $api:ident;)*) => {
         /// A request of any API.
         #[derive(Clone, PartialEq, Debug)]
-        pub enum Request { $($(#[$doc])* $name($module::$request),)* }
+        pub enum Request {
+            $($(#[$doc])* $name($module::$request),)*
+            /// Fetch with the fields that only some senders have.
+            ///
+            /// Internal: not covered by the compatibility promise.
+            #[doc(hidden)]
+            CompleteFetch(Box<complete_fetch::CompleteFetchRequest>),
+        }
 
         /// A response of any API.
         #[derive(Clone, PartialEq, Debug)]
@@ -282,17 +289,26 @@ macro_rules! messages {
         impl Request {
             /// Returns the API of the request.
             pub fn api(&self) -> ApiKey {
-                match self { $(Request::$name(_) => ApiKey::$api,)* }
+                match self {
+                    $(Request::$name(_) => ApiKey::$api,)*
+                    Request::CompleteFetch(_) => ApiKey::Fetch,
+                }
             }
 
             /// Drops the fields that this version of the API does not have.
             fn for_version(self, version: i16) -> Request {
-                match self { $(Request::$name(request) => request.for_version(version).into(),)* }
+                match self {
+                    $(Request::$name(request) => request.for_version(version).into(),)*
+                    Request::CompleteFetch(request) => Request::CompleteFetch(request.for_version(version)),
+                }
             }
 
             /// Returns the approximate size of the request on the wire, in bytes. Bandwidth limits apply to this size.
             pub fn wire_size(&self) -> u64 {
-                match self { $(Request::$name(request) => request.wire_size(),)* }
+                match self {
+                    $(Request::$name(request) => request.wire_size(),)*
+                    Request::CompleteFetch(request) => request.fetch.wire_size(),
+                }
             }
         }
 

@@ -24,7 +24,7 @@ notes! {
             /// The partition of the batch.
             partition: TopicPartition,
             /// The error that caused the retry.
-            error: ClientError,
+            error: ClientError as code: Option<crate::error::ErrorCode>,
             /// The broker that the producer sent the batch to in the failed attempt.
             broker: BrokerId,
         },
@@ -221,7 +221,7 @@ notes! {
             /// The offset at which the consumer's fetch failed.
             offset: Offset,
             /// The error in the fetch response, or the reason why the consumer cannot read a fetched batch.
-            error: crate::error::KafkaError,
+            error: crate::error::KafkaError as code: crate::error::ErrorCode,
         },
     }
 }

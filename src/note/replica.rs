@@ -2,7 +2,7 @@
 
 use super::value::{AsValue, Naming, Value};
 use super::{Decided, notes};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use crate::log::RemovedRecord;
 use crate::log::batch::{RecordBatch, RecordSet};
@@ -51,7 +51,7 @@ notes! {
             /// The leader epoch in the request.
             epoch: LeaderEpoch,
             /// The error that the replica returned.
-            error: KafkaError,
+            error: KafkaError as code: ErrorCode,
         },
         /// The controller sent the replica a partition state without a leader, or with a leader that is not known to be
         /// alive. The broker only logs this.
@@ -279,14 +279,14 @@ notes! {
             /// The proposed ISR.
             wanted: Vec<BrokerId>,
             /// The error with which the change was rejected.
-            error: KafkaError,
+            error: KafkaError as code: ErrorCode,
         },
         /// The replica rejected a Produce request.
         ProduceRefused {
             /// The node that sent the request.
             from: NodeId,
             /// The error that the replica returned.
-            error: KafkaError,
+            error: KafkaError as code: ErrorCode,
         },
         /// An idempotent producer retried a batch that is already in the log. The leader repeats its original response.
         DuplicateProduced {
@@ -304,7 +304,7 @@ notes! {
             /// The requested offset.
             offset: Offset,
             /// The error that the replica returned.
-            error: KafkaError,
+            error: KafkaError as code: ErrorCode,
         },
         /// The leader responded to a fetch with a diverging epoch.
         FoundDivergence {
@@ -324,7 +324,7 @@ notes! {
             /// The fetch offset.
             offset: Offset,
             /// The error in the fetch response.
-            error: KafkaError,
+            error: KafkaError as code: ErrorCode,
         },
         /// The controller stopped the replica, and may have deleted it.
         Stopped {

@@ -260,7 +260,7 @@ impl Producer {
                     continue;
                 }
                 batch.may_have_been_appended = true;
-                self.retry_or_fail(batch, error, None, request.broker, env);
+                self.retry_or_fail(batch, error, None, None, request.broker, env);
             }
             self.accumulator.mute(partition, false);
         }
@@ -279,16 +279,18 @@ impl Producer {
         let is_definite =
             refused_before_append(error, self.config.acks) || self.planted.calls_every_refusal_definite();
         batch.may_have_been_appended |= !is_definite;
-        self.retry_or_fail(batch, ClientError::Kafka(error), log_start, broker, env);
+        self.retry_or_fail(batch, ClientError::Kafka(error), Some(code), log_start, broker, env);
         if code.refreshes_metadata() {
             self.client.metadata.request_update();
         }
     }
 
+    /// Retries or fails a batch after `error`. `code` is the error in the Produce response, if there was one.
     fn retry_or_fail(
         &mut self,
         mut batch: ProducerBatch,
         error: ClientError,
+        code: Option<ErrorCode>,
         log_start: Option<Offset>,
         broker: BrokerId,
         env: &mut Env<'_>,
@@ -324,7 +326,7 @@ impl Producer {
         self.watch_leader(batch.partition, broker);
         for part in batch.parts() {
             let (send, partition) = (part.send, batch.partition);
-            env.note(|| Note::Client(ClientNote::Retries { send, partition, error, broker }));
+            env.note(|| Note::Client(ClientNote::Retries { send, partition, error, code, broker }));
         }
         batch.last_attempt = env.now;
         batch.not_before = env.now + self.retry.wait(batch.attempts, env.entropy);

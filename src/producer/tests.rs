@@ -189,7 +189,9 @@ fn a_retry_goes_to_the_front_but_may_have_been_overtaken() {
     respond(&mut bench, &again, &[Ok(2)]);
     assert_eq!(acked(&mut bench), [(1, Some(2))]);
     let error = ClientError::Kafka(KafkaError::NotEnoughReplicas);
-    let retries = ClientNote::Retries { send: SendId(1), partition: orders(0), error, broker: BrokerId(1) };
+    let code = Some(KafkaError::NotEnoughReplicas.into());
+    let retries =
+        ClientNote::Retries { send: SendId(1), partition: orders(0), error, code, broker: BrokerId(1) };
     assert_eq!(bench.notes, [retries]);
 }
 

@@ -19,8 +19,8 @@ use std::sync::Arc;
 /// only if it is for the metadata log.
 pub(crate) fn route(request: &Request) -> Route {
     let is_of_metadata_log = |fetched: &FetchPartition| fetched.partition.topic.name() == METADATA_TOPIC;
-    match request {
-        Request::Fetch(fetch) if fetch.partitions.first().is_some_and(is_of_metadata_log) => Route::Raft,
+    match request.as_fetch() {
+        Some(fetch) if fetch.partitions.first().is_some_and(is_of_metadata_log) => Route::Raft,
         _ => request.api().route(),
     }
 }

@@ -43,7 +43,7 @@ impl QuorumController {
         settings: BTreeMap<String, String>,
         env: &mut Env<'_>,
     ) -> Outcome {
-        topic_name::validate_new(topic.name(), &self.era)?;
+        topic_name::validate(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
         }

@@ -3,7 +3,7 @@
 //! Each topic succeeds or fails alone. The records of all successful topics are written as one batch.
 
 use super::{ControllerResult, QuorumController};
-use crate::admin::new_topic;
+use crate::admin::{new_topic, topic_name};
 
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
@@ -45,6 +45,7 @@ impl QuorumController {
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
+            topic_name::check_not_reserved(topic.name(), &self.era)?;
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
             let own = self.new_topic(topic, placement, new.settings, env)?;

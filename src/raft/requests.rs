@@ -9,7 +9,9 @@ use super::metadata_log::{MAX_BATCH_SIZE, MetadataLog, Reader};
 use super::quorum_state::{Election, Role};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
+use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::begin_quorum_epoch::{BeginQuorumEpochRequest, BeginQuorumEpochResponse};
+use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
 use crate::messages::fetch::{
     CurrentLeader, DivergingEpoch, FetchPartition, FetchRequest, FetchResponse, FetchedPartition,
@@ -24,6 +26,9 @@ use crate::time::{Micros, Time};
 const FETCH_MAX_WAIT: Micros = Micros::from_millis(500);
 /// The first version of the Vote API that supports pre-vote.
 const HAS_PRE_VOTE: i16 = 2;
+
+/// The cluster id of a broker whose storage was formatted for another cluster.
+const OTHER_CLUSTER_ID: &str = "VHJpYWwtQ2x1c3Rlci0wMg";
 
 impl RaftClient {
     /// Handles a request that another node sent to this Raft client. The response is sent either immediately or later,
@@ -40,10 +45,11 @@ impl RaftClient {
                 BeginQuorumEpochResponse { error, leader, epoch }.into()
             }
             Request::EndQuorumEpoch(request) => self.on_end_quorum_epoch(&request, env).into(),
-            Request::Fetch(request) if request.replica_epoch == FetchRequest::OTHER_CLUSTER => {
-                env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.replica }));
+            Request::CompleteFetch(request) if request.cluster_id.is_some_and(|id| id != CLUSTER_ID) => {
+                env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.fetch.replica }));
                 FetchResponse::refused(ErrorCode::INCONSISTENT_CLUSTER_ID).into()
             }
+            Request::CompleteFetch(request) => return self.on_fetch(reply_to, request.fetch, env),
             Request::Fetch(request) => return self.on_fetch(reply_to, request, env),
             Request::FetchSnapshot(request) => self.on_fetch_snapshot(&request, env).into(),
             Request::AddRaftVoter(request) => return self.on_add_voter(reply_to, request, env),
@@ -387,9 +393,9 @@ impl RaftClient {
 
     fn fetch_request(&self) -> Request {
         let end = self.log().map(MetadataLog::end).unwrap_or_default();
-        FetchRequest {
+        let fetch = FetchRequest {
             isolation: Default::default(),
-            replica_epoch: FetchRequest::OTHER_CLUSTER.filter(|_| self.has_wrong_cluster_id),
+            replica_epoch: None,
             replica: self.own,
             directory: Some(self.directory),
             max_wait: FETCH_MAX_WAIT,
@@ -407,8 +413,14 @@ impl RaftClient {
                 last_fetched_epoch: Some(end.epoch),
             }],
             forgotten: Vec::new(),
+        };
+        if !self.has_wrong_cluster_id {
+            return fetch.into();
         }
-        .into()
+        Request::CompleteFetch(Box::new(CompleteFetchRequest {
+            cluster_id: Some(OTHER_CLUSTER_ID),
+            ..CompleteFetchRequest::new(fetch)
+        }))
     }
 
     /// Sends Vote requests to the voters that have not responded yet.

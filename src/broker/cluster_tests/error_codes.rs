@@ -1,7 +1,7 @@
 //! Tests the error codes that `KafkaError` lacks, as brokers and controllers return them.
 
 use super::refusals::{ask, with_kraft, with_zookeeper};
-use super::requests::{alter_isr, fetch_from, produce_to, reassign};
+use super::requests::{alter_isr, counted, create, fetch_from, produce_to, reassign};
 use super::{Cluster, tp};
 use crate::era::Era;
 use crate::error::ErrorCode;
@@ -11,8 +11,10 @@ use crate::ids::{
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use crate::messages::complete_create_partitions::*;
+use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::create_partitions::CreatePartitionsRequest;
 use crate::messages::error_codes::ErrorField;
+use crate::messages::fetch::FetchResponse;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::messages::{Request, Response};
@@ -174,4 +176,31 @@ fn a_topic_gets_no_partitions_during_a_reassignment() {
         response.topics.remove(&topic).unwrap().unwrap_err().code,
         ErrorCode::REASSIGNMENT_IN_PROGRESS
     );
+}
+
+#[test]
+fn a_controller_refuses_a_fetch_from_another_cluster() {
+    for release in ["3.3", "4.3"] {
+        let Request::Fetch(fetch) = fetch("__cluster_metadata-0") else { unreachable!() };
+        let request = CompleteFetchRequest { cluster_id: Some("other"), ..CompleteFetchRequest::new(fetch) };
+        let response = ask(&mut with_kraft(release).network, 4, Request::CompleteFetch(Box::new(request)));
+        let response = FetchResponse::try_from(response.expect("a response")).unwrap();
+        assert_eq!(response.error_code(), Some(ErrorCode::INCONSISTENT_CLUSTER_ID), "{release}");
+    }
+}
+
+#[test]
+fn the_name_of_the_metadata_log_is_unauthorized_up_to_3_8() {
+    for (release, code) in
+        [("3.8", ErrorCode::TOPIC_AUTHORIZATION_FAILED), ("3.9", ErrorCode::INVALID_REQUEST)]
+    {
+        let mut cluster = with_kraft(release);
+        let active = cluster.controller().expect("a controller");
+        let response = ask(&mut cluster.network, active, create("__cluster_metadata", counted(1, 1), &[]));
+        assert_eq!(
+            response.expect("a response").refusal().map(|error| error.code()),
+            Some(code),
+            "{release}"
+        );
+    }
 }

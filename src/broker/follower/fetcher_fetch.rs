@@ -162,7 +162,7 @@ impl ReplicaFetcher {
                 Some(code) => {
                     let (leader, error) = (self.leader, code.closest());
                     env.note(|| {
-                        Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error })
+                        Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error, code })
                     });
                     match code {
                         ErrorCode::OFFSET_OUT_OF_RANGE => {

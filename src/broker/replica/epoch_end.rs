@@ -48,7 +48,7 @@ impl ReplicaManager {
             let end = self.epoch_end(question);
             if let Err(error) = end {
                 let (replica, offset) = (request.replica, Offset::NONE);
-                let note = ReplicaNote::ReadRefused { from, replica, offset, error };
+                let note = ReplicaNote::ReadRefused { from, replica, offset, error, code: error.into() };
                 env.note(|| Note::Replica(question.partition, note));
             }
             partitions.push((question.partition, end));

@@ -452,7 +452,7 @@ impl ReplicaManager {
         let error = codes.store(requested.partition, code);
         env.note(|| {
             let (replica, offset) = (fetch.request.replica, requested.fetch_offset);
-            let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error };
+            let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error, code };
             Note::Replica(requested.partition, note)
         });
         let names_leader = super::current_leader::is_in_fetch_response(fetch.request.replica, fetch.version);

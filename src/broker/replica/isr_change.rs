@@ -81,7 +81,7 @@ fn transition(tp: TopicPartition, leader: &mut LeaderState, to: Option<IsrPropos
 
 fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, code: ErrorCode, env: &mut Env<'_>) {
     let error = code.closest();
-    env.note(|| Note::Replica(tp, ReplicaNote::IsrChangeRefused { wanted, error }));
+    env.note(|| Note::Replica(tp, ReplicaNote::IsrChangeRefused { wanted, error, code }));
 }
 
 impl ReplicaManager {

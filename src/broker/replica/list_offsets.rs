@@ -68,7 +68,13 @@ impl ReplicaManager {
                 }
             };
             if let Err(error) = listed {
-                let note = ReplicaNote::ReadRefused { from, replica, offset: Offset::NONE, error };
+                let note = ReplicaNote::ReadRefused {
+                    from,
+                    replica,
+                    offset: Offset::NONE,
+                    error,
+                    code: error.into(),
+                };
                 env.note(|| Note::Replica(tp, note));
             }
             partitions.push((tp, listed));

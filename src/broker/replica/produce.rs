@@ -288,8 +288,8 @@ impl ReplicaManager {
         }
         let appended = accepted.and_then(|()| self.append_to_log(tp, records, env));
         if let Err(error) = &appended {
-            let error = *error;
-            env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error }));
+            let (error, code) = (*error, refused.unwrap_or((*error).into()));
+            env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error, code }));
         }
         let is_new = matches!(&appended, Ok(AppendResult::Appended(..)));
         let appended = appended.map(|result| match result {

@@ -12,6 +12,8 @@ use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, k
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
+use crate::messages::Request;
+use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::fetch::{
     AbortedTransaction, FetchMetadata, FetchPartition, FetchRequest, FetchResponse, HAS_SESSIONS,
     IsolationLevel,
@@ -87,7 +89,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let request = FetchRequest {
         isolation: fetch.isolation,
         replica: BrokerId::NONE,
-        replica_epoch: FetchRequest::REAL_CLIENT,
+        replica_epoch: None,
         directory: None,
         max_wait: Micros::from_millis(request.i32("MaxWaitMs").into()),
         min_bytes: request.i32("MinBytes").try_into().unwrap_or(0),
@@ -97,7 +99,11 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions,
         forgotten: forgotten(request, &fetch.ids, context)?,
     };
-    Ok(Translation::one(request, |response, context| fetch.respond(response, context)))
+    let request =
+        CompleteFetchRequest { reads_last_stable_offset: true, ..CompleteFetchRequest::new(request) };
+    Ok(Translation::one(Request::CompleteFetch(Box::new(request)), |response, context| {
+        fetch.respond(response, context)
+    }))
 }
 
 /// Returns the partitions to remove from the fetch session. When a topic gets a new id, a client forgets a partition

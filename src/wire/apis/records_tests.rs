@@ -234,7 +234,9 @@ fn first_fetched(response: &Struct) -> &Struct {
 fn a_client_fetches_as_a_consumer_in_every_version() {
     for (version, mut client) in Client::of_every_version(ApiKey::Fetch) {
         let broker = |request| {
-            let Request::Fetch(request) = request else { panic!("{request:?}") };
+            let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
+            assert!(request.reads_last_stable_offset);
+            let request = request.fetch;
             assert_eq!((request.replica, request.min_bytes, request.rack), (BrokerId::NONE, 0, None));
             let asked = request.partitions[0];
             assert_eq!((asked.current_leader_epoch, asked.last_fetched_epoch), (None, None));
@@ -256,7 +258,9 @@ fn a_client_fetches_as_a_consumer_in_every_version() {
 #[test]
 fn the_metadata_log_and_unknown_topic_ids_reach_neither_the_broker_nor_a_session() {
     let broker = |request| {
-        let Request::Fetch(request) = request else { panic!("{request:?}") };
+        let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
+        assert!(request.reads_last_stable_offset);
+        let request = request.fetch;
         assert_eq!(
             (request.partitions.len(), request.session.unwrap().epoch),
             (0, FetchMetadata::FINAL_EPOCH)
@@ -278,7 +282,9 @@ fn a_session_follows_a_topic_to_its_new_id() {
     client.context().learn_topic_id(Topic::new("t"), new);
     let forgotten = fields! { ForgottenTopicsData: vec![fields! { TopicId: ID, Partitions: vec![0, 1] }] };
     let broker = |request| {
-        let Request::Fetch(request) = request else { panic!("{request:?}") };
+        let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
+        assert!(request.reads_last_stable_offset);
+        let request = request.fetch;
         assert_eq!(request.forgotten, [TopicPartition::new("t", 1)]);
         fetched(None)
     };

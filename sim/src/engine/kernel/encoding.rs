@@ -18,7 +18,7 @@ use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use kafka::log::batch::{RecordBatch, RecordSet};
 use kafka::messages::error_codes::{ErrorCodes, ErrorField};
-use kafka::messages::fetch::{FetchMetadata, IsolationLevel};
+use kafka::messages::fetch::{FetchMetadata, FetchRequest, IsolationLevel};
 use kafka::messages::leader_and_isr::LeaderAndIsrPartition;
 use kafka::messages::list_offsets::OffsetQuery;
 use kafka::messages::produce::Acks;
@@ -114,33 +114,13 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
                 records.entries().iter().for_each(|batch| record_batch(hash, batch));
             }
         }
-        Request::Fetch(fetch) => {
-            let committed = u8::from(fetch.isolation == IsolationLevel::ReadCommitted) << 2;
-            let flags = u8::from(fetch.rack.is_some()) | u8::from(fetch.session.is_some()) << 1 | committed;
-            api_header(hash, ApiKey::Fetch, flags, fetch.partitions.len());
-            let bounds = u64::from(fetch.min_bytes) | u64::from(fetch.max_bytes) << 32;
-            hash.put_all([fetch.max_wait.0, bounds, fetch.replica.0 as u64]);
-            fetch.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
-            fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
-            // Hash the fetch request's directory id only if it is not zero. It is non-zero only in a KRaft quorum with
-            // dynamic voters.
-            if let Some(directory) = fetch.directory.filter(|directory| directory.0 != 0) {
-                put_u128(hash, directory.0);
-            }
-            if let Some(session) = fetch.session {
-                hash.put_two(session.session, session.epoch);
-                hash.put(fetch.forgotten.len() as u64);
-                fetch.forgotten.iter().for_each(|partition| topic_partition(hash, *partition));
-            }
-            for asked in &fetch.partitions {
-                topic_partition(hash, asked.partition);
-                hash.put_all([
-                    asked.fetch_offset.0 as u64,
-                    asked.log_start_offset.map_or(i64::MIN, |offset| offset.0) as u64,
-                    two(epoch(asked.current_leader_epoch), epoch(asked.last_fetched_epoch)),
-                    u64::from(asked.max_bytes),
-                ]);
-            }
+        Request::Fetch(fetch) => fetch_request(hash, fetch, fetch.replica_epoch.map(|epoch| epoch.0)),
+        Request::CompleteFetch(complete) => {
+            let flags =
+                i64::from(complete.reads_last_stable_offset) | i64::from(complete.cluster_id.is_some()) << 1;
+            fetch_request(hash, &complete.fetch, Some(-flags));
+            complete.fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
+            complete.cluster_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
         }
         Request::ListOffsets(list) => {
             let committed = u8::from(list.isolation == IsolationLevel::ReadCommitted);
@@ -269,6 +249,37 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::ZooKeeper(request) => zookeeper::request(hash, request),
         #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
+    }
+}
+
+/// Hashes a Fetch request. `sender` is the follower's broker epoch, or the negated flags of the complete form.
+#[inline]
+fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest, sender: Option<i64>) {
+    let committed = u8::from(fetch.isolation == IsolationLevel::ReadCommitted) << 2;
+    let flags = u8::from(fetch.rack.is_some()) | u8::from(fetch.session.is_some()) << 1 | committed;
+    api_header(hash, ApiKey::Fetch, flags, fetch.partitions.len());
+    let bounds = u64::from(fetch.min_bytes) | u64::from(fetch.max_bytes) << 32;
+    hash.put_all([fetch.max_wait.0, bounds, fetch.replica.0 as u64]);
+    fetch.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
+    sender.iter().for_each(|word| hash.put(*word as u64));
+    // Hash the fetch request's directory id only if it is not zero. It is non-zero only in a KRaft quorum with
+    // dynamic voters.
+    if let Some(directory) = fetch.directory.filter(|directory| directory.0 != 0) {
+        put_u128(hash, directory.0);
+    }
+    if let Some(session) = fetch.session {
+        hash.put_two(session.session, session.epoch);
+        hash.put(fetch.forgotten.len() as u64);
+        fetch.forgotten.iter().for_each(|partition| topic_partition(hash, *partition));
+    }
+    for asked in &fetch.partitions {
+        topic_partition(hash, asked.partition);
+        hash.put_all([
+            asked.fetch_offset.0 as u64,
+            asked.log_start_offset.map_or(i64::MIN, |offset| offset.0) as u64,
+            two(epoch(asked.current_leader_epoch), epoch(asked.last_fetched_epoch)),
+            u64::from(asked.max_bytes),
+        ]);
     }
 }
 

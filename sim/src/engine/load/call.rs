@@ -139,8 +139,7 @@ fn request_of(item: &Item) -> Option<&Request> {
 }
 
 fn fetch_session(request: &Request) -> Option<i32> {
-    let Request::Fetch(fetch) = request else { return None };
-    fetch.session.map(|metadata| metadata.session)
+    request.as_fetch()?.session.map(|metadata| metadata.session)
 }
 
 /// Returns the size of a request. The bytes are those of the whole request, not only of its records.
@@ -149,8 +148,7 @@ pub(crate) fn request_size(request: &Request) -> Size {
         Request::Produce(produce) => {
             (produce.partitions.len(), produce.partitions.iter().map(|(_, records)| records.count()).sum())
         }
-        Request::Fetch(fetch) => (fetch.partitions.len(), 0),
-        _ => (0, 0),
+        other => (other.as_fetch().map_or(0, |fetch| fetch.partitions.len()), 0),
     };
     Size { partitions: partitions as u64, bytes: request.wire_size(), records }
 }

@@ -390,7 +390,9 @@ impl Metrics {
                         sensors.in_flight.push((*to, ApiKey::Produce, at));
                     }
                 }
-                Request::Fetch(_) => sensors.in_flight.push((*to, ApiKey::Fetch, at)),
+                Request::Fetch(_) | Request::CompleteFetch(_) => {
+                    sensors.in_flight.push((*to, ApiKey::Fetch, at))
+                }
                 request => sensors.group.on_request(request, *to),
             },
             Fact::Response { to, response, event: MessageEvent::Arrived } => {

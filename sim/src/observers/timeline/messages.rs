@@ -177,6 +177,7 @@ fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
             let is_idle = matches!(
                 request,
                 Request::Fetch(_)
+                    | Request::CompleteFetch(_)
                     | Request::Heartbeat(_)
                     | Request::BrokerHeartbeat(_)
                     | Request::Metadata(_)

@@ -39,12 +39,12 @@ pub(super) fn client(note: &ClientNote, context: &Scene<'_>) -> Option<Wording> 
             let (broker, leader_changes) = (context.nodes.name(*broker), few(&changes, ", "));
             plain(zoom, format!("refreshes its metadata from {broker}: {leader_changes}"))
         }
-        ClientNote::Retries { send, partition, error, broker } => {
+        ClientNote::Retries { send, partition, error, code, broker } => {
             let named = context.name_of(*send);
             let zoom = if named.is_some() { Zoom::Story } else { Zoom::Messages };
             context.if_recorded(zoom)?;
             let what = named.map_or("a batch".to_owned(), |name| name.to_string());
-            let error = error.name(context.era());
+            let error = code.map_or(error.name(context.era()), |code| code.name(context.era()));
             let broker = context.broker(*broker);
             let before = format!("gets {error} from {broker}, will retry sending ");
             context.ongoing(*partition, listed(zoom, before, what, ""))
@@ -193,7 +193,7 @@ pub(super) fn client(note: &ClientNote, context: &Scene<'_>) -> Option<Wording> 
         ClientNote::PollReturned { records } => {
             plain(Zoom::Effects, format!("`poll` returns {records} records"))
         }
-        ClientNote::FetchRefused { partition, offset, error } => {
+        ClientNote::FetchRefused { partition, offset, code: error, .. } => {
             let before =
                 format!("gets {error} when fetching from offset ", error = error.name(context.era()));
             let wording = listed(Zoom::Story, before, offset.to_string(), "");

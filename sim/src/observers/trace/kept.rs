@@ -255,7 +255,7 @@ fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> K
             kept(None, Vec::new(), vec![("partitions", partitions.value(naming))])
         }
         Delivery::Done(result) => {
-            let error = result.as_ref().err().map(|refused| refused.error);
+            let error = result.as_ref().err().map(|refused| refused.name(naming.era));
             kept(None, Vec::new(), vec![("error", error.value(naming))])
         }
     }

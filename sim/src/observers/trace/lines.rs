@@ -203,7 +203,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -
             let leader = context.broker(*leader);
             plain(Zoom::Story, format!("{prefix}keeps following {leader}, epoch {epoch}"))
         }
-        ReplicaNote::ControlRefused { epoch, error } => {
+        ReplicaNote::ControlRefused { epoch, code: error, .. } => {
             // The controller often sends the same leader epoch twice. The broker's rejection of the duplicate is not
             // printed at the default level of detail.
             let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
@@ -334,11 +334,11 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -
             let (old_isr, new_isr, brokers) = (isr(from), isr(to), context.brokers(&new));
             plain(Zoom::Story, format!("{prefix}expands ISR {old_isr} → {new_isr}: adds {brokers}"))
         }
-        ReplicaNote::IsrChangeRefused { wanted, error } => {
+        ReplicaNote::IsrChangeRefused { wanted, code: error, .. } => {
             let (new_isr, error) = (isr(wanted), error.name(context.era()));
             plain(Zoom::Story, format!("{prefix}its proposed ISR {new_isr} is REJECTED: {error}"))
         }
-        ReplicaNote::ProduceRefused { from, error } => {
+        ReplicaNote::ProduceRefused { from, error, code } => {
             let sender = context.nodes.name(*from);
             // A leader rejects a record without a key on a compacted topic. The error is INVALID_RECORD, or
             // CORRUPT_MESSAGE before Kafka 2.4, so add an explanation to the printed line for both errors.
@@ -346,7 +346,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -
             let lacks_key = matches!(error, KafkaError::InvalidRecord | KafkaError::CorruptMessage)
                 && view.is_some_and(|view| view.log.config().cleanup.compact);
             let reason = if lacks_key { " (a compacted topic needs a key)" } else { "" };
-            let error = error.name(context.era());
+            let error = code.name(context.era());
             let text = format!("rejects Produce from {sender}: {error}{reason}");
             context.ongoing(partition, plain(Zoom::Story, text))
         }
@@ -359,7 +359,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -
                 ),
             )
         }
-        ReplicaNote::ReadRefused { from, offset, error, .. } => {
+        ReplicaNote::ReadRefused { from, offset, code: error, .. } => {
             let sender = context.nodes.name(*from);
             let error = error.name(context.era());
             let wording = match *offset {
@@ -378,7 +378,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -
             plain(Zoom::Story, text)
         }
         // The default output omits the follower's report of a rejected fetch. It shows only the leader's report.
-        ReplicaNote::FetchRefused { leader, offset, error } => {
+        ReplicaNote::FetchRefused { leader, offset, code: error, .. } => {
             let (leader, error) = (context.broker(*leader), error.name(context.era()));
             let text = format!("{prefix}its fetch at offset {offset} was rejected by {leader}: {error}");
             plain(Zoom::Messages, text)

@@ -49,7 +49,8 @@ pub fn request(request: &Request, era: &Era) -> String {
             });
             format!("acks={acks} {}", joined(batches))
         }
-        Request::Fetch(fetch) => {
+        Request::Fetch(_) | Request::CompleteFetch(_) => {
+            let fetch = request.as_fetch().expect("the request is a fetch");
             let asked = fetch.partitions.iter().map(|part| {
                 let in_leader_epoch = epoch(part.current_leader_epoch);
                 let (partition, fetch_offset) = (part.partition, part.fetch_offset);

@@ -383,9 +383,10 @@ impl Recorder {
                     self.news.forgets(broker.id());
                 }
             }
-            Fact::Note(Note::Client(ClientNote::Retries { send, error, .. })) => {
+            Fact::Note(Note::Client(ClientNote::Retries { send, error, code, .. })) => {
                 if let Some(name) = ledger.own_name(*send) {
-                    let (produce_error, error_time) = (error.name(&nodes.slot(node).era), at.millis());
+                    let (era, error_time) = (&nodes.slot(node).era, at.millis());
+                    let produce_error = code.map_or(error.name(era), |code| code.name(era));
                     self.refused.insert(name, format!("{produce_error} at {error_time} ms"));
                 }
             }

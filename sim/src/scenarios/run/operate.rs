@@ -117,7 +117,10 @@ impl Runner<'_> {
         let (what, instead) = match (outcome, expected) {
             (Ok(()), None) => return Ok(()),
             (Err(refused), None) => (was_refused(refused.name(self.era), &refused.message), Vec::new()),
-            (Err(refused), Some(error)) if refused.newest_name() == error => {
+            // A scenario may also name the closest `KafkaError`.
+            (Err(refused), Some(error))
+                if [refused.newest_name(), refused.error.newest_name()].contains(&error) =>
+            {
                 self.heading(&format!(
                     "refused: {error_name}: {error_message}",
                     error_name = refused.name(self.era),

@@ -18,9 +18,9 @@ use crate::scenarios::text::strict::objects;
 use crate::scenarios::text::tagged;
 use crate::scenarios::validate::{check_topic, replica_list, topic_name};
 use crate::scenarios::words::{Many, Partition, Setting, Table};
-use kafka::command::{NodeCommand, OperatorError};
+use kafka::command::NodeCommand;
 use kafka::config::{self, BrokerConfig, ConfigKind};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
@@ -147,12 +147,7 @@ objects!(SetTopic, AddPartitions, DeleteTopic, DeleteRecords);
 
 /// Checks that Kafka has an error with this name.
 fn known_error(name: &str, path: &Path) -> Result<(), Found> {
-    let known = || {
-        KafkaError::ALL
-            .iter()
-            .map(|error| error.newest_name())
-            .chain([OperatorError::TOPIC_DELETION_DISABLED])
-    };
+    let known = || ErrorCode::ALL.iter().map(|error| error.newest_name());
     if known().any(|error| error == name) {
         return Ok(());
     }

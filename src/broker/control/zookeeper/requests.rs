@@ -256,7 +256,7 @@ impl ZooKeeperControl {
             match refused {
                 Some(code) => {
                     let error = code.closest();
-                    let refusal = ReplicaNote::ControlRefused { epoch: state.leader_epoch, error };
+                    let refusal = ReplicaNote::ControlRefused { epoch: state.leader_epoch, error, code };
                     env.note(|| Note::Replica(state.partition, refusal));
                 }
                 None if state.leader == data.config.id => to_lead.push(state),
@@ -321,7 +321,12 @@ impl ZooKeeperControl {
             match refused {
                 Some(error) => {
                     let epoch = stop.leader_epoch.unwrap_or(LeaderEpoch::NONE);
-                    env.note(|| Note::Replica(stop.partition, ReplicaNote::ControlRefused { epoch, error }));
+                    env.note(|| {
+                        Note::Replica(
+                            stop.partition,
+                            ReplicaNote::ControlRefused { epoch, error, code: error.into() },
+                        )
+                    });
                 }
                 None => stopped.push((stop.partition, stop.delete)),
             }

@@ -11,7 +11,7 @@ use super::ZooKeeperControl;
 use crate::admin::add_partitions::AddPartitions;
 use crate::admin::create_topic::CreateTopic;
 use crate::admin::tool::Next;
-use crate::admin::{delete_topic, new_topic};
+use crate::admin::{delete_topic, new_topic, topic_name};
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::data_plane::DataPlane;
 
@@ -267,8 +267,11 @@ impl ZooKeeperControl {
     ) {
         let mut response = CompleteCreateTopicsResponse { topics: BTreeMap::new() };
         let mut operation = Operation::new(reply_to, request.timeout, Reply::CreateTopics(response.clone()));
-        let mut create =
-            |topic, new| self.check_controller().and_then(|()| operation.create(topic, new, data));
+        let mut create = |topic: Topic, new| {
+            self.check_controller()?;
+            topic_name::check_not_reserved(topic.name(), &data.era)?;
+            operation.create(topic, new, data)
+        };
         response.topics =
             request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
         response.list_configs(&self.config_describer(data));

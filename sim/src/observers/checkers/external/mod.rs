@@ -138,7 +138,7 @@ impl Checks {
         let transactions = &mut self.ledger.transactions;
         match request {
             Request::Produce(produce) => Some(Asks::Produce(self.on_produce_request(exchange, produce))),
-            Request::Fetch(fetch) => Some(Asks::Fetch(fetch.isolation)),
+            Request::Fetch(_) | Request::CompleteFetch(_) => Some(Asks::Fetch(request.as_fetch()?.isolation)),
             Request::ListOffsets(list) => {
                 let latest = list.partitions.iter().filter(|(_, query, _)| *query == OffsetQuery::Latest);
                 let queries = latest.map(|(partition, ..)| {

@@ -165,6 +165,7 @@ impl Clients {
                     self.actions.push((now, Action::Step(json!({ "close": self.all[index].name }))));
                 }
             }
+            Request::CompleteFetch(complete) => self.on_fetch(now, id, &complete.fetch, is_usable),
             Request::Fetch(fetch) => self.on_fetch(now, id, fetch, is_usable),
             _ => {}
         }
