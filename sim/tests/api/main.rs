@@ -1,11 +1,11 @@
-//! Checks that the public API of the libraries `kafka` and `trial` stays backward compatible. Items may be added, but
-//! no released item may be removed or changed.
+//! Checks the public API of the libraries `kafka` and `trial`: no released item is removed or changed, no item is
+//! published by accident, and the documented part stays small.
 //!
 //! `released.tsv` lists every public path of the last release, with its signature, members and traits. It also marks
 //! the structs and enums that a program can construct or match exhaustively. A new field or variant in those would
 //! break such a program.
 //!
-//! When you make a release, set `TRIAL_RELEASE_API=1`. If the check passes, it adds the new items to `released.tsv`.
+//! To publish new items on purpose, set `TRIAL_RELEASE_API=1`. If nothing is broken, that adds them to `released.tsv`.
 //!
 //! Documenting both crates takes a minute, so the test is ignored by default. CI runs it with `-- --ignored`.
 
@@ -17,6 +17,9 @@ use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
 use surface::{Members, Surface};
+
+/// The most names that `cargo doc` may show for both libraries together, including fields, variants and methods.
+const MOST_DOCUMENTED: usize = 150;
 
 /// Runs rustdoc on the `packages` of a Cargo workspace, and returns rustdoc's JSON output for each of the `libraries`.
 fn document(workspace: &Path, packages: &[&str], libraries: &[&str], target: &Path) -> Vec<Value> {
@@ -53,7 +56,8 @@ fn nothing_released_is_removed_or_changed() {
     let record = package.join("tests/api/released.tsv");
     let mut released = surface::from_text(&std::fs::read_to_string(&record).expect("the record is there"));
     assert!(released.contains_key("trial::explore"), "the record lists the library");
-    let broken = surface::broken(&released, &surface_of(&crates, Members::UnderEveryPath));
+    let current = surface_of(&crates, Members::UnderEveryPath);
+    let broken = surface::broken(&released, &current);
     assert!(broken.is_empty(), "programs would stop compiling:\n  {}", broken.join("\n  "));
     if std::env::var_os("TRIAL_RELEASE_API").is_some() {
         for (path, facts) in surface_of(&crates, Members::UnderOnePath) {
@@ -61,16 +65,33 @@ fn nothing_released_is_removed_or_changed() {
         }
         std::fs::write(record, surface::to_text(&released)).expect("the record is written");
     }
+    let new = surface::unreleased(&released, &current);
+    assert!(
+        new.is_empty(),
+        "make these private, or declare them internal (CONTRIBUTING.md):\n  {}",
+        new.join("\n  ")
+    );
+    let documented: Vec<String> = crates.iter().flat_map(surface::documented).collect();
+    assert!(documented.contains(&"trial::explore (function)".to_owned()), "the entry point is documented");
+    assert!(
+        documented.len() <= MOST_DOCUMENTED,
+        "{} names are documented: {documented:#?}",
+        documented.len()
+    );
 }
 
 /// Returns the public API of a library crate that has this source code.
 fn surface_of_source(source: &str, members: Members) -> Surface {
+    surface_of(&document_source(source), members)
+}
+
+fn document_source(source: &str) -> Vec<Value> {
     let folder = tempfile::tempdir().expect("a directory");
     let manifest =
         "[package]\nname = \"sample\"\nedition = \"2024\"\n[lib]\npath = \"lib.rs\"\n[workspace]\n";
     std::fs::write(folder.path().join("Cargo.toml"), manifest).expect("the manifest is written");
     std::fs::write(folder.path().join("lib.rs"), source).expect("the source is written");
-    surface_of(&document(folder.path(), &["sample"], &["sample"], &folder.path().join("target")), members)
+    document(folder.path(), &["sample"], &["sample"], &folder.path().join("target"))
 }
 
 #[test]
@@ -117,5 +138,38 @@ fn breaking_changes_are_found_and_compatible_changes_pass() {
             "sample::Verb no longer has: requires [] and [act]",
             "sample::World no longer has: run: fn(&mut self, &Spec) -> World",
         ]
+    );
+}
+
+#[test]
+fn new_and_documented_names_are_listed() {
+    let first = "pub mod net { pub struct Link { pub up: bool, speed: u32 } }\npub use net::Link;";
+    let released = surface_of_source(first, Members::UnderOnePath);
+    let crates = document_source(&format!(
+        "{first}
+         impl Link {{
+             pub fn cut(&self) {{}}
+             /// Internal: not covered by the compatibility promise.
+             #[doc(hidden)] pub fn peer(&self) {{}}
+             pub(crate) fn private(&self) {{}}
+         }}
+         #[doc(hidden)] impl Link {{ pub fn heal(&self) {{}} }}
+         #[doc(hidden)] pub fn hidden() {{}}
+         /// Internal: not covered by the compatibility promise.
+         #[doc(hidden)] pub mod wire {{ pub struct Frame; }}"
+    ));
+    assert_eq!(
+        surface::unreleased(&released, &surface_of(&crates, Members::UnderEveryPath)),
+        [
+            "sample::Link has a new member: cut: fn(&self)",
+            "sample::Link has a new member: heal: fn(&self)",
+            "sample::hidden is new",
+            "sample::net::Link has a new member: cut: fn(&self)",
+            "sample::net::Link has a new member: heal: fn(&self)",
+        ]
+    );
+    assert_eq!(
+        Vec::from_iter(surface::documented(&crates[0])),
+        ["sample::Link (struct)", "sample::Link::cut", "sample::Link::up", "sample::net (module)"]
     );
 }

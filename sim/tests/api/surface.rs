@@ -11,6 +11,9 @@ pub type Surface = BTreeMap<String, BTreeSet<String>>;
 /// promise (`docs/promises.md`) does not count such additions as breaking changes.
 const MAY_GROW: [&str; 4] = ["src/messages/", "src/note/", "src/rules/", "src/config/"];
 
+/// The last paragraph of the documentation of an item that is public only because the other library needs it.
+const INTERNAL: &str = "Internal: not covered by the compatibility promise.";
+
 /// Compiler-implemented traits that the API compatibility check ignores, because programs do not rely on them.
 const IGNORED_TRAITS: [&str; 7] =
     ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"];
@@ -28,13 +31,9 @@ pub enum Members {
 
 /// Adds the public items in one crate's rustdoc JSON to `surface`, the listing of the public API.
 pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
-    let walker = Walker { index: &json["index"], writer: Writer { paths: &json["paths"], self_type: None } };
-    let root = walker.item(&json["root"]);
-    let mut found = Vec::new();
-    walker.find_public(root, text(&root["name"]), &mut found);
-    found.sort_by(|(one, _), (other, _)| (one.len(), one).cmp(&(other.len(), other)));
+    let walker = Walker::of(json);
     let mut described = BTreeSet::new();
-    for (path, item) in found {
+    for (path, item) in walker.public_items(&json["root"], &is_promised) {
         let facts = surface.entry(path).or_default();
         facts.insert(walker.declaration(item, walker.writer));
         if described.insert(item["id"].as_u64()) || members == Members::UnderEveryPath {
@@ -43,12 +42,62 @@ pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
     }
 }
 
+/// Returns the names that `cargo doc` shows for one crate: its items, and their fields, variants and methods. An item
+/// with several paths is listed once.
+pub fn documented(json: &Value) -> BTreeSet<String> {
+    let walker = Walker::of(json);
+    let is_shown = |item: &Value| !item["attrs"].to_string().contains("#[doc(hidden)]");
+    let mut seen = BTreeSet::new();
+    let mut names = BTreeSet::new();
+    for (path, item) in walker.public_items(&json["root"], &is_shown) {
+        if !seen.insert(item["id"].as_u64()) {
+            continue;
+        }
+        let shown = |ids: &'_ Value| -> Vec<&Value> {
+            items(ids)
+                .iter()
+                .map(|id| walker.item(id))
+                .filter(|item| !item.is_null() && is_shown(item))
+                .collect()
+        };
+        let inner = tagged(&item["inner"]).1;
+        let shape = tagged(&inner["kind"]).1;
+        let mut members: Vec<&Value> =
+            [shape, &shape["fields"], &inner["variants"]].into_iter().flat_map(shown).collect();
+        if tagged(&item["inner"]).0 == "trait" {
+            members.extend(shown(&inner["items"]));
+        }
+        let impls = shown(&inner["impls"]).into_iter().map(|one| &one["inner"]["impl"]);
+        members.extend(impls.filter(|one| one["trait"].is_null()).flat_map(|one| shown(&one["items"])));
+        names.extend(members.iter().map(|member| format!("{path}::{}", text(&member["name"]))));
+        // A function and a module may have the same path.
+        names.insert(format!("{path} ({})", tagged(&item["inner"]).0));
+    }
+    names
+}
+
+fn is_promised(item: &Value) -> bool {
+    !text(&item["docs"]).ends_with(INTERNAL)
+}
+
 struct Walker<'a> {
     index: &'a Value,
     writer: Writer<'a>,
 }
 
 impl<'a> Walker<'a> {
+    fn of(json: &'a Value) -> Walker<'a> {
+        Walker { index: &json["index"], writer: Writer { paths: &json["paths"], self_type: None } }
+    }
+
+    /// Returns the public items that `counts` accepts, with their paths, shortest path first.
+    fn public_items(&self, root: &Value, counts: &dyn Fn(&Value) -> bool) -> Vec<(String, &'a Value)> {
+        let (root, mut found) = (self.item(root), Vec::new());
+        self.find_public(root, text(&root["name"]), counts, &mut found);
+        found.sort_by(|(one, _), (other, _)| (one.len(), one).cmp(&(other.len(), other)));
+        found
+    }
+
     /// Returns the rustdoc item with this id, or JSON null if the item is private or in another crate.
     fn item(&self, id: &Value) -> &'a Value {
         &self.index[id.to_string()]
@@ -59,20 +108,29 @@ impl<'a> Walker<'a> {
     }
 
     /// Collects the items of a module and of the modules in it, with their paths. Follows `pub use`.
-    fn find_public(&self, module: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
-        for child in self.children(&module["inner"]["module"]["items"]) {
+    fn find_public(
+        &self,
+        module: &'a Value,
+        path: &str,
+        counts: &dyn Fn(&Value) -> bool,
+        found: &mut Vec<(String, &'a Value)>,
+    ) {
+        for child in self.children(&module["inner"]["module"]["items"]).filter(|child| counts(child)) {
             let (name, item) = match tagged(&child["inner"]) {
                 ("use", import) if import["is_glob"] == true => {
-                    self.find_public(self.item(&import["id"]), path, found);
+                    self.find_public(self.item(&import["id"]), path, counts, found);
                     continue;
                 }
                 ("use", import) if self.item(&import["id"]).is_null() => (&import["name"], child),
                 ("use", import) => (&import["name"], self.item(&import["id"])),
                 _ => (&child["name"], child),
             };
+            if !counts(item) {
+                continue;
+            }
             let path = format!("{path}::{}", text(name));
             if tagged(&item["inner"]).0 == "module" {
-                self.find_public(item, &path, found);
+                self.find_public(item, &path, counts, found);
             }
             found.push((path, item));
         }
@@ -106,8 +164,10 @@ impl<'a> Walker<'a> {
                 for variant in self.children(&inner["variants"]) {
                     let name = text(&variant["name"]);
                     let shape = &variant["inner"]["variant"]["kind"];
-                    facts.insert(format!("variant {name}: {}", tagged(shape).0));
-                    self.add_fields(variant, shape, &format!("{name}."), facts);
+                    if is_promised(variant) {
+                        facts.insert(format!("variant {name}: {}", tagged(shape).0));
+                        self.add_fields(variant, shape, &format!("{name}."), facts);
+                    }
                     names.insert(name);
                 }
                 if is_closed(item) {
@@ -118,7 +178,9 @@ impl<'a> Walker<'a> {
                 let mut required = Vec::new();
                 for member in self.children(&inner["items"]) {
                     let name = text(&member["name"]);
-                    facts.insert(format!("{name}: {}", self.declaration(member, self.writer)));
+                    if is_promised(member) {
+                        facts.insert(format!("{name}: {}", self.declaration(member, self.writer)));
+                    }
                     if member["inner"]["function"]["has_body"] == false {
                         required.push(name);
                     }
@@ -148,7 +210,7 @@ impl<'a> Walker<'a> {
             (_, named) => &named["fields"],
         };
         let mut names = BTreeSet::new();
-        for field in self.children(ids) {
+        for field in self.children(ids).filter(|field| is_promised(field)) {
             let name = text(&field["name"]);
             facts.insert(format!(
                 "field {prefix}{name}: {}",
@@ -168,7 +230,7 @@ impl<'a> Walker<'a> {
         for one in impls.filter(|one| one["blanket_impl"].is_null() && one["is_negative"] == false) {
             let writer = Writer { self_type: Some(&one["for"]), ..self.writer };
             if one["trait"].is_null() {
-                for member in self.children(&one["items"]) {
+                for member in self.children(&one["items"]).filter(|member| is_promised(member)) {
                     facts.insert(format!("{}: {}", text(&member["name"]), self.declaration(member, writer)));
                 }
                 continue;
@@ -224,6 +286,33 @@ pub fn broken(released: &Surface, current: &Surface) -> Vec<String> {
                 lines.extend(facts.difference(now).map(|fact| format!("{path} no longer has: {fact}")))
             }
         }
+    }
+    lines
+}
+
+/// Returns one line for each item or member of the current API that has not been released. Trait implementations are
+/// left out, and so is everything in the modules that may grow.
+pub fn unreleased(released: &Surface, current: &Surface) -> Vec<String> {
+    let may_grow = |path: &str| {
+        let module = path.strip_prefix("kafka::").and_then(|rest| rest.split("::").next());
+        module.is_some_and(|module| MAY_GROW.contains(&format!("src/{module}/").as_str()))
+    };
+    // `released` lists the members of a type under only one of its paths. All paths of a type have the same entries in
+    // `current`, which identifies them.
+    let mut known: BTreeMap<&BTreeSet<String>, BTreeSet<&String>> = BTreeMap::new();
+    for (path, facts) in current {
+        let own = if may_grow(path) { Some(facts) } else { released.get(path) };
+        known.entry(facts).or_default().extend(own.into_iter().flatten());
+    }
+    let mut lines = Vec::new();
+    for (path, facts) in current.iter().filter(|(path, _)| !may_grow(path)) {
+        if !released.contains_key(path) {
+            lines.push(format!("{path} is new"));
+            continue;
+        }
+        let is_member = |fact: &&String| fact.contains(": ") && !fact.starts_with("impl ");
+        let new = facts.iter().filter(is_member).filter(|fact| !known[facts].contains(fact));
+        lines.extend(new.map(|fact| format!("{path} has a new member: {fact}")));
     }
     lines
 }

@@ -251,7 +251,8 @@ fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
             continue;
         };
         for path in named(without_tests(&text)) {
-            if layer_of(&path).is_some_and(|other| other > own) {
+            // A path that is in no layer is a re-export at the crate's root, such as a released module of `compat`.
+            if layer_of(&path).or(layer_of("compat")).is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));
             }
         }
@@ -269,9 +270,25 @@ fn no_import_goes_to_a_higher_layer() {
 }
 
 #[test]
+fn only_compat_stores_a_value_in_a_field_of_another_meaning() {
+    // Such values are marked with a leading zero byte, as in `"\0null"`.
+    let marked = regex::Regex::new(r#""\\0[a-z{]|= '\\0'"#).expect("the pattern is valid");
+    let mut found = Vec::new();
+    for (name, text) in files("src", "rs").into_iter().chain(files("sim/src", "rs")) {
+        if !name.contains("tests") && marked.is_match(without_tests(&text)) {
+            found.push(name);
+        }
+    }
+    let (inside, outside): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|name| name.contains("src/compat/"));
+    assert!(!inside.is_empty(), "the check finds the stored values in compat");
+    nothing(outside, "stores a marked value outside compat");
+}
+
+#[test]
 fn comments_name_their_subject_and_fit_120_columns() {
     let stub = r"^(Who|Whom|Whose|Which|What|They|It|Where|When|Why|How|How many)\.$";
-    let pronoun = r"(?i)\b(he|him|his|whoever|somebody)\b";
+    let pronoun = r"(?i)\b(he|him|his|whoever|somebody)\b|\(random test runs?\)";
     let unclear = regex::Regex::new(&format!("{stub}|{pronoun}")).expect("the pattern is valid");
     assert!(unclear.is_match("Who.") && !unclear.is_match("The voter that this progress belongs to."));
     let mut found = Vec::new();
