@@ -29,7 +29,9 @@ impl Property {
 
 /// Reads a properties file. As in Java, the last of several entries with one name counts.
 pub fn read(path: &Path) -> Result<Vec<Property>, Problem> {
-    parse(&*Source::read_as(path, "properties", LARGEST)?)
+    // ISO 8859-1 is the standard encoding of Java's properties files.
+    let latin_1 = |bytes: &[u8]| bytes.iter().copied().map(char::from).collect();
+    parse(&*Source::read_with(path, "properties", LARGEST, Some(latin_1))?)
 }
 
 /// Reads a properties file in which every entry must be a setting.

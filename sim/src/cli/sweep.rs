@@ -58,7 +58,10 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
         |index| {
             let ready = &all[index];
             let run = run_measured(ready, first_era(ready), seed, false);
-            Row::new(points[index].clone(), run, |result| report::json(ready, result, None))
+            Row::new(points[index].clone(), run, |result| match arguments.format {
+                Format::Json => report::json(ready, result, None),
+                _ => serde_json::Value::Null,
+            })
         },
         |row| {
             match arguments.format {

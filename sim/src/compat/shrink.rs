@@ -174,7 +174,7 @@ pub mod tell {
     use crate::search::why::executor::Executor;
 
     pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
-        Convert::from_working(working::tell(bench.into_working()))
+        Convert::from_working(working::finish(bench.into_working()))
     }
 }
 

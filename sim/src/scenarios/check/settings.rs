@@ -38,8 +38,8 @@ pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, S
     settings
 }
 
-/// Removes the ZooKeeper-only or KRaft-only broker settings that `era` ignores. They are valid only while the scenario
-/// has a verdict for a release that knows them.
+/// Removes the ZooKeeper-only or KRaft-only broker settings that `era` ignores. Validation accepts such a setting only
+/// if some release in the scenario's `verdicts` has it, so a copy with fewer verdicts must not keep it.
 pub(crate) fn remove_ignored(scenario: &mut Scenario, era: &Era) {
     let mut cluster = scenario.cluster.clone();
     let of_brokers = cluster.brokers.0.0.iter_mut().map(|(_, settings)| settings);

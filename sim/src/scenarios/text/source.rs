@@ -45,6 +45,17 @@ impl Source {
     /// # Errors
     /// In the same cases as [`Source::read`].
     pub fn read_as(path: &FilePath, kind: &str, largest: u64) -> Result<Arc<Source>, Problem> {
+        Source::read_with(path, kind, largest, None)
+    }
+
+    /// Reads a file like [`Source::read_as`]. A file that is neither UTF-8 nor UTF-16 is decoded with `other_encoding`,
+    /// if that is given.
+    pub(crate) fn read_with(
+        path: &FilePath,
+        kind: &str,
+        largest: u64,
+        other_encoding: Option<fn(&[u8]) -> String>,
+    ) -> Result<Arc<Source>, Problem> {
         if path.as_os_str().is_empty() {
             return Err(Problem::new("the file name is empty").help(format!("expected a {kind} file")));
         }
@@ -97,11 +108,10 @@ impl Source {
                 Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
                     .help("`trial replay`, `view`, `why` and `shrink` read session files"))
             }
-            // ISO 8859-1 is the standard encoding of Java's properties files.
-            Err(error) if kind == "properties" => {
-                Ok(Source::of(&name, &error.as_bytes().iter().copied().map(char::from).collect::<String>()))
-            }
             Err(error) => {
+                if let Some(decode) = other_encoding {
+                    return Ok(Source::of(&name, &decode(error.as_bytes())));
+                }
                 let offset = error.utf8_error().valid_up_to();
                 let bytes = error.into_bytes();
                 let text = String::from_utf8_lossy(&bytes[..offset]).into_owned();

@@ -374,8 +374,10 @@ impl Verb<Transform> for verb::Transform {
             }
             let has_threads = names.client(consumer).is_some_and(|client| client.spec.threads > Some(0));
             if has_threads && guarantee(names, consumer, producer) == Guarantee::Flushes {
-                let problem =
-                    Problem::new(format!("{consumer} has `threads`, so it cannot flush before it commits"));
+                let problem = Problem::new(format!(
+                    "{consumer} processes records in worker `threads`, so its application cannot flush {producer} before each \
+                     offset commit"
+                ));
                 return Err((by.name(consumer), problem.help("give it `commits`, or remove `threads`")));
             }
             if is_transactional(names, producer) && has_auto_commit(names, consumer) {

@@ -31,9 +31,13 @@ pub mod waits;
 use crate::search::why::executor::Executor;
 
 use crate::scenarios::file::Scenario;
+use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::RunResult;
+use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
+use crate::scenarios::validate::validate;
+use crate::scenarios::write::write;
 use crate::search::why::Support;
 use crate::search::why::case::Case;
 use crate::search::why::failure::{Failure, NEVER_ENDS};
@@ -218,7 +222,7 @@ fn names(result: &RunResult) -> Vec<&'static str> {
 /// Shrinks a failing test case to a minimal scenario that fails for the same reason.
 ///
 /// # Errors
-/// If the case does not fail, or does not have the requested failure.
+/// If the case does not fail, or does not have the requested failure, or the shrunk scenario is not a valid file.
 pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
@@ -230,5 +234,31 @@ pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Pro
         bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
     }
     bench.say("running the shrunk scenario in all releases and with other seeds");
-    Ok(report::tell(bench))
+    let shrunk = report::finish(bench);
+    read_back(&shrunk.scenario)?;
+    Ok(shrunk)
+}
+
+/// Checks that the file of a shrunk scenario can be read and is valid, so that no unusable file is written.
+fn read_back(scenario: &Scenario) -> Result<(), Problem> {
+    let parsed = parse(Source::of("the shrunk scenario", &write(scenario)));
+    let valid = parsed.and_then(|parsed| validate(parsed, None, &[]));
+    valid.map(drop).map_err(|problem| problem.help("this is a bug in Trial's shrinker; no file was changed"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_whose_file_would_be_rejected_is_not_returned() {
+        let text = r#"{ "title": "t", "cluster": { "brokers": 2 }, "verdicts": { "3.9": "holds" },
+            "steps": [{ "kill": "broker-1" }, { "run_for": "1s" }] }"#;
+        let mut scenario: Scenario = serde_json::from_str(text).expect("a scenario");
+        assert!(read_back(&scenario).is_ok());
+        // A program can build an empty list, but no file may contain one.
+        scenario.steps.push(Step::Expect(Default::default()));
+        let problem = read_back(&scenario).expect_err("the list is empty");
+        assert!(problem.what.contains("the list is empty"), "{problem}");
+    }
 }

@@ -34,7 +34,7 @@ use crate::search::why::slice::{Part, Slice, slice};
 use kafka::era::{Era, Release};
 
 /// Turns the shrinker's final list of steps into a complete scenario, with a title, remarks and expected results.
-pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
+pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
     let mut scenario = with_short_record_names(&case.plan);

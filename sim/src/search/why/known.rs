@@ -439,9 +439,26 @@ pub const KNOWN: &[Known] = &[
 ];
 
 impl Known {
-    /// Returns whether a failing test case has the evidence that is required to report this bug as its cause.
+    /// Searches a failing run for evidence that this bug was triggered. Returns:
+    ///
+    /// - `Some(Some(sentence))` with a description of the evidence, if it was found;
+    /// - `None` if no evidence was found, so the bug must not be reported as the cause;
+    /// - `Some(None)` if no evidence is needed, because the simulator has a switch that turns the bug off.
+    pub(crate) fn evidence_in(
+        &self,
+        case: &Case,
+        violation: Option<&Violation>,
+        budget: Budget,
+    ) -> Option<Option<String>> {
+        match self.evidence {
+            Evidence::Decision => Some(None),
+            evidence => evidence.find(case, violation, budget).map(Some),
+        }
+    }
+
+    /// Returns whether a failing run has the evidence that is required to report this bug as its cause.
     pub(crate) fn is_shown_by(&self, case: &Case, violation: Option<&Violation>, budget: Budget) -> bool {
-        self.evidence == Evidence::Decision || self.evidence.find(case, violation, budget).is_some()
+        self.evidence_in(case, violation, budget).is_some()
     }
 
     /// Returns the known Kafka bug with this name.

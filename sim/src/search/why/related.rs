@@ -75,10 +75,16 @@ pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<u
         Scope::Replication | Scope::Producers | Scope::Everything => {
             let high_watermark =
                 places(&|fact| fact.kind == "HighWatermarkAdvanced" && !is_elsewhere(fact, partition));
-            // The resignation of a ZooKeeper-based controller matters if no other controller was elected afterwards.
+            // The resignation of a ZooKeeper-based controller matters only if it leaves the cluster without one. A
+            // former controller may resign after its successor's election.
             let elected = places(&|fact| fact.kind == "Elected").pop();
-            let resigned = places(&|fact| fact.kind == "Resigned").pop();
-            let resigned = resigned.filter(|place| elected.is_some_and(|elected| elected < *place));
+            let epoch = elected.and_then(|place| match &entries[place] {
+                Entry::Line(line) => line.facts.iter().find(|fact| fact.kind == "Elected")?.field("epoch"),
+                _ => None,
+            });
+            let is_last =
+                |fact: &Kept| fact.kind == "Resigned" && epoch.is_some() && fact.field("epoch") == epoch;
+            let resigned = places(&is_last).pop();
             [of_kinds(OF_PARTITION), last(&high_watermark, 1), Vec::from_iter(resigned)].concat()
         }
     }

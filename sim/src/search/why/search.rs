@@ -229,16 +229,9 @@ impl<'a> Search<'a> {
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// Searches the failing run for evidence that a known Kafka bug was triggered. Returns:
-    ///
-    /// - `Some(Some(sentence))` with a description of the evidence, if it was found;
-    /// - `None` if no evidence was found, so the bug must not be reported as the cause;
-    /// - `Some(None)` if no evidence is needed, because the simulator has a switch that turns the bug off.
+    /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]).
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
-        match known.evidence {
-            Evidence::Decision => Some(None),
-            evidence => evidence.find(self.base, self.violation.as_ref(), self.budget).map(Some),
-        }
+        known.evidence_in(self.base, self.violation.as_ref(), self.budget)
     }
 
     /// Reruns the test case under different timing to confirm that a candidate fix prevents the failure. Returns the
