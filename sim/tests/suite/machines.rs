@@ -65,8 +65,8 @@ fn an_invalid_machine_gets_an_error_that_says_what_is_valid() {
 }
 
 #[test]
-fn machines_inside_the_cluster_get_an_error_that_shows_the_step() {
-    let text = r#"{ "title": "t", "cluster": { "brokers": 1, "machines": { "cores": 2 } } }"#;
+fn a_key_of_a_machine_in_the_cluster_gets_an_error_that_shows_the_field() {
+    let text = r#"{ "title": "t", "cluster": { "brokers": 1, "cores": 2 } }"#;
     assert_fails(
         parse(Source::of("t.json", text)).map_err(|problem| problem.render(false)),
         "{\"machines\": {",

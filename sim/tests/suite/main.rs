@@ -14,6 +14,7 @@ mod bad_input;
 mod checker_worlds;
 mod checkers;
 mod clients;
+mod cluster_fields;
 mod cluster_setup;
 mod config;
 mod controllers;

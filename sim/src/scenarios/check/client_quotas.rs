@@ -12,7 +12,7 @@ impl ValidScenario {
         (!self.names.has_machines() && self.sets_quota(&[ClientQuota::Request])).then(|| {
             format!(
                 "warning: {file}: the quota request_percentage has no effect: requests take no thread time unless \
-                 the scenario has a `machines` step",
+                 the scenario has a `machines` step or field",
                 file = self.parsed.source.name
             )
         })

@@ -165,7 +165,7 @@ impl MetricIs {
 /// Returns the error for a thread or request metric in a scenario without the `machines` step that the metric needs.
 pub(crate) fn needs_machines(metric: &str) -> Problem {
     Problem::new(format!("the metric `{metric}` requires a broker with simulated threads and queues")).help(
-        "add a `machines` step to the scenario; without it, a broker has unlimited threads and no queues",
+        "add a `machines` step or field to the scenario; without it, a broker has unlimited threads and no queues",
     )
 }
 

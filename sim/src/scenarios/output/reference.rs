@@ -160,7 +160,7 @@ pub fn settings(wanted: &str) -> Option<String> {
         all.map(|known| plain(known.name, &default_of(known)))
     };
     let ours = |all: &[(&str, &str)]| all.iter().map(|(name, about)| plain(name, about)).collect::<Vec<_>>();
-    let machines = |kind: &str| {
+    let keys_of = |kind: &str| {
         let parts = parts_of(&schema, &schema["$defs"][kind]);
         parts.into_iter().map(|(name, about)| plain(&name, &about)).collect::<Vec<_>>()
     };
@@ -185,8 +185,13 @@ pub fn settings(wanted: &str) -> Option<String> {
             "Brokers (for all brokers: `settings`; for one broker: `brokers`):",
             of_kafka(ConfigKind::Broker).collect(),
         ),
-        part("The network (`network`):", machines("Network")),
-        part("Disks (`disks`):", machines("Disks")),
+        part("The network (`network`):", keys_of("Network")),
+        part("Disks (`disks`):", keys_of("Disks")),
+        part("The machines of brokers (`machines`):", keys_of("Machines")),
+        part(
+            "Exceptions and varying processing times of group members (`application`):",
+            keys_of("Application"),
+        ),
     ];
     text(parts, wanted)
 }
