@@ -1,21 +1,5 @@
-//! Trial: a deterministic Kafka simulator. This crate has the simulated world that runs the cluster of [`kafka`], and
-//! the tools that check and report on it.
-//!
-//! In reading order:
-//!
-//! 1. [`world`] is the cluster under test, with a method for every fault. [`kernel`] has its event queue, clock,
-//!    randomness and hash. [`net`] and [`disk`] are the simulated network and disks.
-//! 2. [`checkers`] checks correctness properties and the final state of each record. [`trace`] prints a run's events.
-//! 3. [`mod@scenario`] parses, validates and runs scenario files, and reports their results. [`recording`] compares
-//!    recordings of real clusters with the simulator. [`cli`] is the command line.
-//! 4. [`mod@explore`] runs random trials. [`why`] explains why a scenario fails and what would fix it. [`shrink`] finds
-//!    the smallest scenario with the same failure. [`museum`] is the catalogue of Kafka bugs that random trials find.
-//! 5. [`upgrade`] reports how two releases differ. [`view`] renders a run as an HTML page or as data.
-//! 6. [`playground`] handles requests from a browser.
-//! 7. [`library`] has the two functions for using Trial in your own tests.
-//!
-//! The default feature `cli` has the command line, upgrade reports and log output. A library user can turn it off with
-//! `default-features = false`, and then compiles fewer dependencies.
+//! Trial: a deterministic Kafka simulator. A whole cluster runs in one process from one seed, with any fault at any
+//! moment, and every guarantee is checked.
 //!
 //! ```no_run
 //! // In a test:
@@ -23,49 +7,52 @@
 //! trial::scenario("scenarios/my-story.json").seeds(0..100).check();
 //! ```
 //!
-//! See [`fn@explore`] and [`fn@scenario`]. The lower-level functions are public too. The same scenario, release and
-//! seed always give the same run, with the same hash:
+//! [`fn@explore`] runs random trials, and [`fn@scenario`] runs a scenario file. The feature `proptest` adds
+//! `strategies`, for properties of your own. The same scenario, release and seed always give the same run:
 //!
 //! ```
-//! use trial::scenario::{parse::parse, run::run, source::Source, validate::validate};
-//!
-//! let text = r#"{
-//!   "title": "An acknowledged record survives the failure of its leader",
-//!   "cluster": { "brokers": 3, "topics": { "orders": { "assignment": [[0, 1, 2]] } } },
-//!   "steps": [
-//!     { "produce": { "to": "orders-0", "value": "m1", "acks": "all" } },
-//!     { "run_until": { "acked": "m1" } },
-//!     { "kill": "leader of orders-0" },
-//!     { "run_until": { "leader": { "of": "orders-0", "is": "broker-1" } } }
-//!   ],
-//!   "verdicts": { "2.8": "holds" }
-//! }"#;
-//! let ready = validate(parse(Source::of("example.json", text)).unwrap(), None, &[]).unwrap();
-//! let once = run(&ready, &ready.eras[0], 7, false).unwrap();
-//! let again = run(&ready, &ready.eras[0], 7, false).unwrap();
-//! assert!(once.unmet.is_none() && once.verdict.holds());
+//! let run = || trial::scenario("truncation/high-watermark").era("0.10.2").seeds(7..8).run().unwrap();
+//! let (once, again) = (run().remove(0).result, run().remove(0).result);
+//! assert_eq!(once.verdict.loses, ["m2"]);
 //! assert_eq!(once.hash, again.hash);
 //! ```
+//!
+//! The default feature `cli` has the command line. A library user can turn it off with `default-features = false`, and
+//! then compiles fewer dependencies.
+//!
+//! These pages show the whole documented API. Other items of earlier releases keep working, but are hidden.
 
 #![cfg_attr(
     not(feature = "cli"),
     allow(dead_code, reason = "some private items serve only the command line")
 )]
 
+// The parts, from the lowest to the highest. A part imports only from those before it.
 mod base;
-#[cfg(feature = "cli")]
-pub mod cli;
-mod compat;
+
 mod engine;
-#[cfg(not(target_family = "wasm"))]
-pub mod library;
+
 mod observers;
+
+mod simulation;
+
 mod scenarios;
+
 mod search;
+
+mod tools;
+
 #[cfg(feature = "cli")]
 mod serve;
-mod simulation;
-mod tools;
+
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod cli;
+
+mod compat;
+
+#[cfg(not(target_family = "wasm"))]
+pub mod library;
 
 pub use compat::*;
 /// The simulated Kafka: brokers, controllers and clients.

@@ -57,8 +57,19 @@ fn every_source_folder_is_listed_in_the_architecture() {
         |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
     let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
     assert!(folders.len() > 20, "too few folders were found: {folders:?}");
+    // A subfolder of the simulator is listed in the row of its part, relative to that part.
+    let is_in_its_row = |folder: &str| {
+        let Some((part, rest)) = folder.strip_prefix("`sim/src/").and_then(|path| path.split_once('/')) else {
+            return false;
+        };
+        let row = map.lines().find(|line| line.starts_with(&format!("| `{part}/` |")));
+        row.is_some_and(|row| rest == "`" || row.contains(&format!("`{rest}")))
+    };
     // Test folders need not be listed in `ARCHITECTURE.md`.
-    let is_missing = |folder: &String| !map.contains(folder.as_str()) && !folder.ends_with("tests/`");
+    let is_missing =
+        |folder: &String| !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`");
+    let parts = folders.iter().filter(|folder| folder.starts_with("`sim/src/") && folder.matches('/').count() == 3);
+    assert!(parts.count() <= 12, "the simulator has too many top-level folders to show its parts");
     nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
 }
 
