@@ -182,6 +182,19 @@ fn members_settle_with_every_assignor_in_every_release() {
 }
 
 #[test]
+fn a_member_that_unsubscribes_forgets_its_join_requests() {
+    let mut world = World::new("3.9", 1);
+    world.add(settings("c1", "range"));
+    let (member, now) = (&mut world.members[0], world.bench.env.now);
+    member.poll(now);
+    member.on_find_coordinator(Ok((BrokerId(1), NodeId(1))), now);
+    member.poll(now);
+    assert_eq!(member.join_requests(), Some((now, now)));
+    member.unsubscribe();
+    assert_eq!(member.join_requests(), None);
+}
+
+#[test]
 fn an_eager_group_stops_and_a_cooperative_one_moves_one_partition() {
     for (assignor, rounds, revoked) in [("sticky", 1, 3), ("cooperative-sticky", 2, 1)] {
         let mut world = two("2.4", assignor);

@@ -1,5 +1,5 @@
-//! Records the disk operations of a process, so that the model of a broker's threads ([`crate::engine::load`]) can compute how
-//! long they take.
+//! Records the disk operations of a process, so that the model of a broker's threads ([`crate::engine::load`]) can
+//! compute how long they take.
 
 use super::SimDisk;
 use kafka::disk::FileId;

@@ -18,7 +18,7 @@
 //! everything already sent. A machine that loses power (`power_off`) sends nothing. The other side then stays half-open
 //! until it times out or sends to the restarted machine.
 //!
-//! The client process is notified of a lost connection with [`kernel::work::Work::Lost`](crate::engine::kernel::work::Work).
+//! The client process is notified of a lost connection with `Work::Lost`.
 //! Requests that were already sent still arrive and are handled. Their responses are discarded.
 //!
 //! Not simulated: TCP windows, keep-alive and the retransmission limit `tcp_retries2`. That limit is 15 minutes, so
