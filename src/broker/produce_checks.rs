@@ -11,7 +11,7 @@ use crate::ids::TopicPartition;
 use crate::log::batch::{BatchHeader, RecordSet};
 use crate::log::compression::CompressionType;
 use crate::log::records::{CONTROL, TRANSACTIONAL};
-use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest};
+use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest, REQUIRES_TRANSACTIONAL_ID};
 
 impl DataPlane {
     /// Validates a Produce request. Returns the partitions whose records must not be appended, each with its error.
@@ -21,9 +21,13 @@ impl DataPlane {
         version: i16,
     ) -> Vec<(TopicPartition, ErrorCode)> {
         let partitions = request.partitions.iter();
-        let is_transactional = |records: &RecordSet| matches!(records, RecordSet::Batch(batch) if batch.header.attributes & TRANSACTIONAL != 0);
+        let is_transactional = |records: &RecordSet| match records {
+            RecordSet::Batch(batch) => batch.header.attributes & TRANSACTIONAL != 0,
+            RecordSet::Messages(_) => false,
+        };
         if request.transactional_id.is_none()
             && partitions.clone().any(|(_, records)| is_transactional(records))
+            && self.era.release.is_in(REQUIRES_TRANSACTIONAL_ID)
         {
             let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             return partitions.map(|(partition, _)| (*partition, code)).collect();

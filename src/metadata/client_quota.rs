@@ -76,6 +76,22 @@ impl ClientQuotaRecord {
 
     /// Returns the new value of the quota in decimal notation, or `None` if the quota is removed.
     pub fn value_text(&self) -> Option<String> {
-        (!self.remove).then(|| f64::from_bits(self.value.0).to_string())
+        let value = f64::from_bits(self.value.0);
+        // The nearest double of `Long.MAX_VALUE` is above it. Java's conversion back to a long saturates.
+        let text = || if value == i64::MAX as f64 { i64::MAX.to_string() } else { value.to_string() };
+        (!self.remove).then(text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quota_is_read_as_it_was_set() {
+        for value in ["1048576", "0.0001", "9223372036854775807"] {
+            let record = ClientQuotaRecord::new(None, "producer_byte_rate", Some(value)).expect("a number");
+            assert_eq!(record.value_text().as_deref(), Some(value));
+        }
     }
 }

@@ -36,13 +36,8 @@ pub(super) fn decide(
 }
 
 impl QuorumController {
-    pub(super) fn new_topic(
-        &self,
-        topic: Topic,
-        placement: Placement,
-        settings: BTreeMap<String, String>,
-        env: &mut Env<'_>,
-    ) -> Outcome {
+    /// Checks that a name is valid for a new topic, and that no topic has it or collides with it.
+    pub(super) fn check_new_name(&self, topic: Topic) -> Result<(), OperatorError> {
         topic_name::validate(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
@@ -56,6 +51,17 @@ impl QuorumController {
                 format!("Topic '{topic}' collides with existing topic: {other}"),
             );
         }
+        Ok(())
+    }
+
+    /// Returns the records that create a topic whose name has been checked.
+    pub(super) fn new_topic(
+        &self,
+        topic: Topic,
+        placement: Placement,
+        settings: BTreeMap<String, String>,
+        env: &mut Env<'_>,
+    ) -> Outcome {
         let changes = settings.into_iter().map(|(name, value)| (name, Some(value))).collect();
         let settings = self.change_settings(topic, &changes)?;
         let assignment = match placement {

@@ -46,6 +46,7 @@ impl QuorumController {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
             topic_name::check_not_reserved(topic.name(), &self.era)?;
+            self.check_new_name(topic)?;
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
             let own = self.new_topic(topic, placement, new.settings, env)?;

@@ -1,7 +1,7 @@
 //! Tests the error codes that `KafkaError` lacks, as brokers and controllers return them.
 
 use super::refusals::{ask, with_kraft, with_zookeeper};
-use super::requests::{alter_isr, counted, create, fetch_from, produce_to, reassign};
+use super::requests::{alter_isr, assigned, counted, create, fetch_from, produce_to, reassign};
 use super::{Cluster, tp};
 use crate::era::Era;
 use crate::error::ErrorCode;
@@ -13,6 +13,7 @@ use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, Assi
 use crate::messages::complete_create_partitions::*;
 use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::delete_topics::DeleteTopicsRequest;
 use crate::messages::error_codes::ErrorField;
 use crate::messages::fetch::FetchResponse;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
@@ -81,6 +82,30 @@ fn a_leader_tells_an_unknown_topic_id_from_an_unknown_partition() {
             assert_eq!(codes(ask(&mut cluster.network, 1, with_id(request, id))), [expected], "{partition}");
         }
     }
+}
+
+#[test]
+fn a_fetch_session_keeps_the_name_of_a_deleted_topic() {
+    let mut cluster = with_kraft("4.3");
+    let id = cluster.broker(1).metadata_image().unwrap().topic_ids[&Topic::new("t")];
+    let in_session = |session| with_id(fetch_from(tp("t-0"), 0, None, session), id);
+    let Some(Response::Fetch(first)) = ask(&mut cluster.network, 1, in_session((0, 0))) else {
+        panic!("no response")
+    };
+    ask(&mut cluster.network, 1, DeleteTopicsRequest { topic: Topic::new("t") }.into());
+    cluster.network.run(3_000);
+    let mut code = |request| codes(ask(&mut cluster.network, 1, request));
+    assert_eq!(code(in_session((first.session, 1))), [Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]);
+    assert_eq!(code(with_id(fetch("t-0"), id)), [Some(ErrorCode::UNKNOWN_TOPIC_ID)]);
+}
+
+#[test]
+fn an_existing_name_is_reported_before_an_invalid_assignment() {
+    let mut cluster = with_kraft("4.3");
+    let active = cluster.controller().expect("a controller");
+    let response = ask(&mut cluster.network, active, create("t", assigned(&[(1, &[1])]), &[]));
+    let error = response.expect("a response").refusal().map(|refusal| refusal.code());
+    assert_eq!(error, Some(ErrorCode::TOPIC_ALREADY_EXISTS));
 }
 
 #[test]

@@ -63,6 +63,8 @@ pub(in crate::broker) struct DelayedFetch {
     pub(super) context: FetchContext,
     /// Whether the response has the last stable offset at every isolation level.
     pub(super) reads_last_stable_offset: bool,
+    /// Whether the fetch has waited in the purgatory. Its topic ids were resolved before that.
+    pub(super) has_waited: bool,
 }
 
 impl Delayed for DelayedFetch {
@@ -129,6 +131,7 @@ impl ReplicaManager {
                     requested,
                     context,
                     reads_last_stable_offset,
+                    has_waited: false,
                 };
                 self.fetch(fetch, true, env);
             }
@@ -214,7 +217,7 @@ impl ReplicaManager {
 
     fn park(&mut self, fetch: DelayedFetch, env: &Env<'_>) {
         let max_wait = fetch.request.max_wait;
-        self.fetches.park_for(fetch, env.now, max_wait);
+        self.fetches.park_for(DelayedFetch { has_waited: true, ..fetch }, env.now, max_wait);
     }
 
     /// Returns whether no partition of an incremental fetch has anything new to return.

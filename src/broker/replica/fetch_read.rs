@@ -126,7 +126,12 @@ impl ReplicaManager {
         index: usize,
     ) -> CheckedPartition {
         let requested = &fetch.requested.partitions[index];
-        let state = self.read_state(fetch, requested).map(|state| {
+        // A topic id is resolved once, so a fetch for a topic that is deleted later does not get UNKNOWN_TOPIC_ID.
+        let resolved = self.check_topic_id(requested.partition, requested.topic_id).or_else(|unknown| {
+            let was_resolved = fetch.has_waited || session.is_some_and(|session| session.is_resolved(index));
+            if was_resolved { Ok(()) } else { Err(unknown) }
+        });
+        let state = resolved.and_then(|()| self.read_state(fetch, requested)).map(|state| {
             let offsets = session.zip(state.offsets_only(requested));
             let was_sent = offsets.is_some_and(|(session, offsets)| session.has_sent(index, offsets));
             ReadState { was_sent, ..state }
@@ -137,7 +142,6 @@ impl ReplicaManager {
     /// Determines what a fetch can read from one partition. All validation of the partition happens here.
     fn read_state(&self, fetch: &DelayedFetch, requested: &FetchPartition) -> Result<ReadState, ErrorCode> {
         let rules = &self.era.rules;
-        self.check_topic_id(requested.partition, requested.topic_id)?;
         self.check_exists(requested.partition)?;
         self.check_log_id(requested.partition, requested.topic_id)?;
         let partition = self.hosted(requested.partition)?;

@@ -98,6 +98,8 @@ struct CachedPartition {
     moves_to_end: bool,
     /// Whether the partition has nothing new to return.
     idle: bool,
+    /// Whether the requested topic id has been resolved to the topic's name, which the session then keeps.
+    is_resolved: bool,
     /// The session's count of Fetch requests at the time when the follower's last fetch time was last copied to the
     /// leader's state for this partition. If the count has grown since, the session holds a newer fetch time.
     applied_requests: u32,
@@ -190,7 +192,10 @@ impl FetchSessions {
                     .iter_mut()
                     .find(|known| known.requested.partition == requested.partition)
                 {
-                    Some(known) => (known.requested, known.idle) = (requested, false),
+                    Some(known) => {
+                        known.is_resolved &= known.requested.topic_id == requested.topic_id;
+                        (known.requested, known.idle) = (requested, false);
+                    }
                     None => {
                         let applied_requests = session.requests;
                         session
@@ -471,6 +476,11 @@ impl FetchSession {
         (known.high_watermark, known.log_start) == now
     }
 
+    /// Returns whether an earlier request has resolved the topic id of the partition at position `index`.
+    pub fn is_resolved(&self, index: usize) -> bool {
+        self.partitions[index].is_resolved
+    }
+
     /// Removes from a Fetch response each partition that has nothing new since the previous response in this fetch
     /// session. The caller may already have omitted some of these partitions.
     fn prune(&mut self, response: &mut FetchResponse, order: SessionOrder) {
@@ -503,6 +513,7 @@ impl CachedPartition {
             log_start: Offset::NONE,
             moves_to_end: false,
             idle: false,
+            is_resolved: false,
             applied_requests: 0,
         }
     }
@@ -516,6 +527,7 @@ impl CachedPartition {
         let log_start = fetched.log_start_offset.unwrap_or(Offset::NONE);
         let moved = (self.high_watermark, self.log_start) != (fetched.high_watermark, log_start);
         (self.high_watermark, self.log_start) = (fetched.high_watermark, log_start);
+        self.is_resolved |= fetched.error.is_none();
         moved
             || !fetched.records.is_empty()
             || fetched.error.is_some()

@@ -6,6 +6,9 @@
 //! | Produce      | UNKNOWN_TOPIC_ID                    | UNKNOWN_TOPIC_ID       |
 //! | Fetch        | UNKNOWN_TOPIC_ID                    | INCONSISTENT_TOPIC_ID  |
 //! | LeaderAndIsr | not checked                         | INCONSISTENT_TOPIC_ID  |
+//!
+//! A fetch session or a waiting fetch looks an id up only once. If the topic is deleted afterwards, the fetch gets the
+//! error of a fetch by name, or INCONSISTENT_TOPIC_ID if the broker has a log of a new topic with that name.
 
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::error::ErrorCode;

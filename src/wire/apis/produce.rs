@@ -13,7 +13,9 @@ use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
 use crate::log::ClientRecords;
 use crate::log::batch::RecordSet;
-use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
+use crate::messages::produce::{
+    Acks, ProduceOutcome, ProduceRequest, ProduceResponse, REQUIRES_TRANSACTIONAL_ID,
+};
 use crate::messages::{ApiKey, Response};
 use crate::time::Micros;
 use crate::wire::Refusal;
@@ -69,6 +71,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let producers: BTreeSet<_> =
         parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect();
     let request_error = match producers.len() {
+        // This error covers every partition, also those that are not passed on to the broker or only as a placeholder.
+        1.. if transactional_id.is_none() && release.is_in(REQUIRES_TRANSACTIONAL_ID) => {
+            Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        }
         2.. if transactional_id.is_some() && release.is_in(CHECKS_SINGLE_PRODUCER) => {
             Some(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         }

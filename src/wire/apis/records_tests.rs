@@ -139,6 +139,7 @@ fn produce_works_in_every_version_and_names_the_new_leader() {
 fn produce_returns_the_error_codes_of_kafka() {
     let set = record_set(MessageFormat::V2);
     let (good, in_transaction) = (bytes_of(&set), records::transactional(&set.entries()[0], (7, 0)));
+    let in_transaction = bytes_of(&in_transaction.into());
     let (appended, unknown) = (Ok(Offset(0)), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     let unauthorized = Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     for (release, version, request, result, code) in [
@@ -150,7 +151,10 @@ fn produce_returns_the_error_codes_of_kafka() {
         ("4.4", 12, produce(1, ID, -1, good.clone()), appended, 3),
         ("4.4", 9, produce(1, ID, 0, Bytes::new()), appended, 87),
         ("4.4", 9, produce(1, ID, 0, good.repeat(2).into()), appended, 87),
-        ("4.4", 9, produce(1, ID, 0, bytes_of(&in_transaction.into())), unauthorized, 53),
+        ("4.4", 9, produce(1, ID, 0, in_transaction.clone()), unauthorized, 53),
+        ("4.4", 9, produce(2, ID, 0, in_transaction.clone()), unauthorized, 53),
+        ("4.4", 13, produce(1, TopicId(9), 0, in_transaction.clone()), unauthorized, 53),
+        ("2.1.0", 7, produce(1, ID, 0, in_transaction), appended, 0),
         ("4.4", 7, produce(1, ID, 0, good.clone()), Err(ErrorCode::INVALID_RECORD), 87),
         ("2.3", 3, produce(1, ID, 0, good.clone()), Err(ErrorCode::KAFKA_STORAGE_ERROR), 6),
     ] {
