@@ -36,7 +36,6 @@ pub use topic_name::validate as validate_topic_name;
 
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{Delivery, NodeCommand, OperatorError};
-use crate::compat::commands::Prepared;
 use crate::era::Era;
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::Response;
@@ -76,7 +75,7 @@ pub struct Operator {
     brokers: Vec<NodeId>,
     waiting: VecDeque<NodeCommand>,
     /// The commands that the released `prepare_*` methods have stored.
-    pub(crate) prepared: Prepared,
+    pub(crate) prepared: Vec<NodeCommand>,
     running: Running,
     /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
@@ -252,7 +251,7 @@ impl Operator {
             era,
             brokers,
             waiting: VecDeque::new(),
-            prepared: Prepared::default(),
+            prepared: Vec::new(),
             running: Running::Nothing,
             unclean: BTreeSet::new(),
             wake_at: Time::NEVER,
@@ -291,7 +290,7 @@ impl Operator {
         while matches!(self.running, Running::Nothing)
             && let Some(command) = self.waiting.pop_front()
         {
-            let command = self.prepared.resolve(command);
+            let command = self.resolve_prepared(command);
             self.start(command, env);
         }
     }

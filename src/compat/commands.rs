@@ -1,7 +1,7 @@
 //! The released, closed command types, and their conversions to and from [`NodeCommand`].
 //!
 //! [`Command`] has no place for some values. A record's timestamp is stored in a reserved header. Three admin commands
-//! wait in [`Prepared`] until an empty command of another kind starts them.
+//! wait in the [`Operator`] until an empty command of another kind starts them.
 
 use crate::admin::Operator;
 use crate::command::{
@@ -247,13 +247,9 @@ fn set_timestamps(records: &mut [ProducerRecord], timestamps: impl IntoIterator<
     }
 }
 
-/// The admin commands that the `prepare_*` methods of an [`Operator`] have stored, oldest first.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct Prepared(Vec<NodeCommand>);
-
-impl Prepared {
+impl Operator {
     /// Removes and returns the oldest prepared command that `command` starts. Returns `command` if there is none.
-    pub(crate) fn resolve(&mut self, command: NodeCommand) -> NodeCommand {
+    pub(crate) fn resolve_prepared(&mut self, command: NodeCommand) -> NodeCommand {
         let is_started = |prepared: &NodeCommand| match (prepared, &command) {
             (NodeCommand::MoveReplica { .. }, NodeCommand::ReassignPartitions(targets)) => targets.is_empty(),
             (NodeCommand::AlterClientQuotas(_), NodeCommand::AlterBrokerConfig { settings, .. }) => {
@@ -264,33 +260,31 @@ impl Prepared {
             }
             _ => false,
         };
-        match self.0.iter().position(is_started) {
-            Some(index) => self.0.remove(index),
+        match self.prepared.iter().position(is_started) {
+            Some(index) => self.prepared.remove(index),
             None => command,
         }
     }
-}
 
-impl Operator {
     /// Queues the move of a replica to another log directory of `broker`, and returns the command that starts the move.
     /// The command is an empty partition reassignment, like a `kafka-reassign-partitions.sh` JSON file that changes
     /// only `log_dirs`.
     pub fn prepare_move(&mut self, broker: NodeId, request: AlterReplicaLogDirsRequest) -> Command {
-        self.prepared.0.push(NodeCommand::MoveReplica { broker, request });
+        self.prepared.push(NodeCommand::MoveReplica { broker, request });
         Command::ReassignPartitions(BTreeMap::new())
     }
 
     /// Queues a change of client quotas (`kafka-configs.sh --alter --entity-type clients`), and returns the command
     /// that starts the change. That command is an `AlterBrokerConfig` with an empty map of settings.
     pub fn prepare_quota_change(&mut self, request: AlterClientQuotasRequest) -> Command {
-        self.prepared.0.push(NodeCommand::AlterClientQuotas(request));
+        self.prepared.push(NodeCommand::AlterClientQuotas(request));
         Command::AlterBrokerConfig { broker: None, settings: BTreeMap::new() }
     }
 
     /// Prepares `kafka-cluster.sh unregister`, and returns the command that starts it. That command is a cancellation
     /// of no reassignments.
     pub fn prepare_unregistration(&mut self, broker: BrokerId) -> Command {
-        self.prepared.0.push(NodeCommand::UnregisterBroker(broker));
+        self.prepared.push(NodeCommand::UnregisterBroker(broker));
         Command::CancelReassignments(Vec::new())
     }
 }

@@ -59,16 +59,19 @@ fn every_source_folder_is_listed_in_the_architecture() {
     assert!(folders.len() > 20, "too few folders were found: {folders:?}");
     // A subfolder of the simulator is listed in the row of its part, relative to that part.
     let is_in_its_row = |folder: &str| {
-        let Some((part, rest)) = folder.strip_prefix("`sim/src/").and_then(|path| path.split_once('/')) else {
+        let Some((part, rest)) = folder.strip_prefix("`sim/src/").and_then(|path| path.split_once('/'))
+        else {
             return false;
         };
         let row = map.lines().find(|line| line.starts_with(&format!("| `{part}/` |")));
         row.is_some_and(|row| rest == "`" || row.contains(&format!("`{rest}")))
     };
     // Test folders need not be listed in `ARCHITECTURE.md`.
-    let is_missing =
-        |folder: &String| !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`");
-    let parts = folders.iter().filter(|folder| folder.starts_with("`sim/src/") && folder.matches('/').count() == 3);
+    let is_missing = |folder: &String| {
+        !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`")
+    };
+    let parts =
+        folders.iter().filter(|folder| folder.starts_with("`sim/src/") && folder.matches('/').count() == 3);
     assert!(parts.count() <= 12, "the simulator has too many top-level folders to show its parts");
     nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
 }
@@ -176,6 +179,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["transaction"],
     &["broker"],
     &["wire"],
+    &["compat"],
     &["lib"],
 ];
 
@@ -261,7 +265,10 @@ fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
             found.push(format!("{name} is in no layer"));
             continue;
         };
-        for path in named(without_tests(&text)) {
+        // The core's modules have the released paths, so they re-export the released items of `compat`.
+        let is_re_export = |line: &&str| directory == "src" && line.starts_with("pub use crate::compat::");
+        let code: Vec<&str> = without_tests(&text).lines().filter(|line| !is_re_export(line)).collect();
+        for path in named(&code.join("\n")) {
             // A path that is in no layer is a re-export at the crate's root, such as a released module of `compat`.
             if layer_of(&path).or(layer_of("compat")).is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));

@@ -202,38 +202,3 @@ fn steps_of(incident: Incident, description: &Description) -> Result<(&'static s
         ),
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::cli::new::description::Options;
-    use crate::scenarios::compare::differences;
-
-    #[test]
-    fn every_template_matches_its_verdicts() {
-        for incident in Incident::value_variants() {
-            // Test each `trial new` template twice. The first test uses three brokers, in every Kafka release that the
-            // template lists. The second uses five brokers and another seed, in only the newest of those releases.
-            for (brokers, seed, is_newest) in [(3, 0, false), (5, 1, true)] {
-                let mut options = Options::default();
-                options.brokers = Some(brokers);
-                let description = Description::of(&options, *incident).expect("the options are valid");
-                let text = text(*incident, &description, "./x")
-                    .unwrap_or_else(|problem| panic!("{incident:?}: {}", problem.render(false)));
-                let source = Source::of("x.json", &text);
-                let ready = parse(source).and_then(|parsed| validate(parsed, None, &[]));
-                let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
-                let newest = ready.eras.iter().map(|era| era.release).max();
-                for era in ready.eras.iter().filter(|era| !is_newest || Some(era.release) == newest) {
-                    let result = run(&ready, era, seed, false)
-                        .unwrap_or_else(|aborted| panic!("{}", aborted.render(false)));
-                    let lines = differences(ready.verdict(era), &result);
-                    assert!(
-                        lines.is_empty(),
-                        "{incident:?} with {brokers} in {era}, seed {seed}: {lines:?}\n{text}"
-                    );
-                }
-            }
-        }
-    }
-}

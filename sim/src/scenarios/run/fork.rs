@@ -201,6 +201,7 @@ impl Fork {
             traffic: fork.traffic,
             applications: fork.applications,
             deployments: fork.deployments,
+            initial_spec: None,
             message_rules: fork.message_rules,
             operator_result: fork.operator_result,
             listed: fork.listed,

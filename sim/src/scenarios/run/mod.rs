@@ -74,6 +74,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{Kind, Step, When};
 
 use crate::base::facts::MessageRuleId;
+use crate::base::spec::WorldSpec;
 use crate::observers::trace::recorder::Voice;
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::{RunOptions, World};
@@ -116,6 +117,8 @@ pub(in crate::scenarios) struct Runner<'a> {
     pub traffic: Traffic,
     pub applications: Applications,
     pub deployments: Deployments,
+    /// The description of the cluster at the start of the run. It is built for the first deployment.
+    pub initial_spec: Option<WorldSpec>,
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
     /// The result of the most recent admin command.
     pub operator_result: Option<Result<(), OperatorError>>,
@@ -203,6 +206,7 @@ impl<'a> Runner<'a> {
             traffic: Traffic::default(),
             applications: Applications::default(),
             deployments: Deployments::default(),
+            initial_spec: None,
             message_rules: Vec::new(),
             operator_result: None,
             listed: Vec::new(),

@@ -246,50 +246,60 @@ impl Runner<'_> {
     /// every event.
     pub(super) fn advance_transforms(&mut self) {
         for index in 0..self.applications.transforms.len() {
-            self.take_poll(index);
-            let Transform { consumer, producer, stage, .. } = self.applications.transforms[index];
-            if stage != Stage::Ended && (self.is_down(consumer) || self.is_down(producer)) {
+            match self.applications.transforms[index].guarantee {
+                Guarantee::Transactions => self.advance_with_transactions(index),
+                Guarantee::Flushes | Guarantee::Nothing => self.advance_without_transactions(index),
+            }
+        }
+    }
+
+    /// Ends an instance whose consumer or producer is down.
+    fn end_if_down(&mut self, index: usize) {
+        let Transform { consumer, producer, stage, .. } = self.applications.transforms[index];
+        if stage != Stage::Ended && (self.is_down(consumer) || self.is_down(producer)) {
+            self.end_transform(index);
+        }
+    }
+
+    /// Makes the next call of a transactional instance whose previous call has returned.
+    fn advance_with_transactions(&mut self, index: usize) {
+        self.take_poll(index);
+        self.end_if_down(index);
+        let consumer = self.applications.transforms[index].consumer;
+        let own = &mut self.applications.transforms[index];
+        match (own.stage, own.told.take()) {
+            (Stage::Works, _) => self.send_results(index),
+            (Stage::Polls | Stage::Ended, _) | (_, None) => {}
+            (Stage::Inits, Some(Ok(()))) => {
+                own.stage = Stage::Polls;
+                let topics = Many(vec![own.from.clone()]);
+                self.subscribe(consumer, to_topics(&topics));
+            }
+            (Stage::Begins, Some(Ok(()))) => self.begin_work(index),
+            (Stage::SendsOffsets, Some(Ok(()))) | (Stage::Commits, Some(Err(ClientError::TimedOut))) => {
+                self.call(index, Stage::Commits, TransactionCommand::Commit);
+            }
+            (Stage::Commits, Some(Ok(()))) => {
+                own.polls.pop_front();
+                self.start_next_poll(index);
+            }
+            (Stage::Aborts, Some(Ok(()))) => {
+                // The transaction was aborted, so its input records must be read again. Seek each partition back to
+                // the position that it had before the first `poll` whose offsets are not committed.
+                let began: BTreeMap<_, _> =
+                    own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect();
+                for (partition, offset) in began {
+                    self.world.submit(consumer, NodeCommand::Seek(partition, StartAt::Offset(offset)));
+                }
+                self.start_next_poll(index);
+            }
+            (Stage::Inits, Some(Err(ClientError::TimedOut))) => {
+                self.call(index, Stage::Inits, TransactionCommand::Init);
+            }
+            (Stage::Inits | Stage::Aborts, Some(Err(error))) if error != ClientError::TimedOut => {
                 self.end_transform(index);
             }
-            if self.applications.transforms[index].guarantee != Guarantee::Transactions {
-                self.advance_without_transactions(index);
-                continue;
-            }
-            let own = &mut self.applications.transforms[index];
-            match (own.stage, own.told.take()) {
-                (Stage::Works, _) => self.send_results(index),
-                (Stage::Polls | Stage::Ended, _) | (_, None) => {}
-                (Stage::Inits, Some(Ok(()))) => {
-                    own.stage = Stage::Polls;
-                    let topics = Many(vec![own.from.clone()]);
-                    self.subscribe(consumer, to_topics(&topics));
-                }
-                (Stage::Begins, Some(Ok(()))) => self.begin_work(index),
-                (Stage::SendsOffsets, Some(Ok(()))) | (Stage::Commits, Some(Err(ClientError::TimedOut))) => {
-                    self.call(index, Stage::Commits, TransactionCommand::Commit);
-                }
-                (Stage::Commits, Some(Ok(()))) => {
-                    own.polls.pop_front();
-                    self.start_next_poll(index);
-                }
-                (Stage::Aborts, Some(Ok(()))) => {
-                    // The transaction was aborted, so its input records must be read again. Seek each partition back to
-                    // the position that it had before the first `poll` whose offsets are not committed.
-                    let began: BTreeMap<_, _> =
-                        own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect();
-                    for (partition, offset) in began {
-                        self.world.submit(consumer, NodeCommand::Seek(partition, StartAt::Offset(offset)));
-                    }
-                    self.start_next_poll(index);
-                }
-                (Stage::Inits, Some(Err(ClientError::TimedOut))) => {
-                    self.call(index, Stage::Inits, TransactionCommand::Init);
-                }
-                (Stage::Inits | Stage::Aborts, Some(Err(error))) if error != ClientError::TimedOut => {
-                    self.end_transform(index);
-                }
-                (_, Some(Err(_))) => self.call(index, Stage::Aborts, TransactionCommand::Abort),
-            }
+            (_, Some(Err(_))) => self.call(index, Stage::Aborts, TransactionCommand::Abort),
         }
     }
 
@@ -297,9 +307,6 @@ impl Runner<'_> {
     /// and start to process those records.
     fn take_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
-        if own.guarantee != Guarantee::Transactions {
-            return;
-        }
         let (consumer, to, stage, poll) =
             (own.consumer, own.to, own.stage, std::mem::take(&mut own.returned));
         if poll.results.is_empty() {

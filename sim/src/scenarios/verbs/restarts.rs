@@ -2,6 +2,7 @@
 
 use super::{Verb, verb};
 use crate::base::nodes::Status;
+use crate::base::spec::NodeSpec;
 use crate::scenarios::check::deployments::{Change, Refused, Start};
 use crate::scenarios::check::members::member;
 use crate::scenarios::check::mentions::{NodeKinds, role};
@@ -118,10 +119,12 @@ impl Runner<'_> {
                 }
                 Refused::Other(found) => Stop::Bad(found),
             })?;
-        let mut spec = plan(self.ready, self.era).spec;
-        let own = &mut spec.nodes[usize::from(node.0)];
-        (own.era, own.kind) = (deployed.era, deployed.kind);
-        self.world.deploy(node, &spec, &scenario.in_force);
+        let spec = self.initial_spec.get_or_insert_with(|| plan(self.ready, self.era).spec);
+        let index = usize::from(node.0);
+        let changed = NodeSpec { era: deployed.era, kind: deployed.kind, ..spec.nodes[index].clone() };
+        let initial = std::mem::replace(&mut spec.nodes[index], changed);
+        self.world.deploy(node, spec, &scenario.in_force);
+        spec.nodes[index] = initial;
         Ok(())
     }
 

@@ -63,6 +63,7 @@ impl Runner<'_> {
     }
 
     pub(super) fn advance_without_transactions(&mut self, index: usize) {
+        self.end_if_down(index);
         let own = &mut self.applications.transforms[index];
         if own.stage == Stage::Ended {
             return;
