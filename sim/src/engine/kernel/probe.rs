@@ -21,8 +21,6 @@ pub(crate) enum Category {
     Audit,
 }
 
-pub(crate) use Category as Chore;
-
 const CATEGORIES: [&str; 6] = [
     "making and dropping the world",
     "queue, network and hash",

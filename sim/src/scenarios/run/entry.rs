@@ -3,7 +3,7 @@
 use super::elsewhere::check_other_eras;
 use super::{Aborted, Budget, Going, Gone, Onlooker, RunResult, Runner, Stop, go};
 use crate::engine::kernel::host::host;
-use crate::engine::kernel::probe::{Chore, Probe};
+use crate::engine::kernel::probe::{Category, Probe};
 use crate::observers::metrics::history::default_charts;
 use crate::scenarios::file::{Phases, Scenario};
 use crate::scenarios::validate::ValidScenario;
@@ -64,7 +64,7 @@ pub fn run_probed(
     let mut result =
         run_strict(ready, era, seed, true, |runner| runner.world.kernel.probe = Some(Arc::clone(probe)))?;
     check_other_eras(ready, era, seed, &mut result);
-    probe.turns_to(Chore::World);
+    probe.turns_to(Category::World);
     Ok(result)
 }
 

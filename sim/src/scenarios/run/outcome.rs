@@ -2,7 +2,7 @@
 
 use super::{RunResult, Runner, Stop};
 use crate::base::facts::EventId;
-use crate::engine::kernel::probe::Chore;
+use crate::engine::kernel::probe::Category;
 use crate::observers::checkers::audit::{Audit, NeverSent};
 use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenarios::observe::Look;
@@ -26,7 +26,7 @@ impl Runner<'_> {
     /// Determines what happened to every record and which correctness properties were violated, and builds the result
     /// of the run.
     pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
-        self.world.kernel.turns_to(Chore::Audit);
+        self.world.kernel.turns_to(Category::Audit);
         let (unmet, is_cut) = match stopped {
             Some(Stop::Unmet(unmet)) => (Some(unmet), false),
             Some(Stop::Enough) => (None, true),

@@ -8,21 +8,17 @@ use kafka::time::Timestamp;
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
 
-/// The bytes that precede a record's timestamp in the hash input.
-const TIMESTAMP_TAG: &[u8] = b"\0timestamp";
-
 #[inline]
 fn record(hash: &mut RunningHash, record: &ProducerRecord, timestamp: Option<Timestamp>) {
     option_bytes(hash, record.key.as_deref());
     option_bytes(hash, record.value.as_deref());
-    hash.put(record.headers.len() as u64 + u64::from(timestamp.is_some()));
+    hash.put(record.headers.len() as u64);
     for (name, value) in &record.headers {
         hash.put_bytes(name.as_bytes());
         option_bytes(hash, value.as_deref());
     }
     if let Some(timestamp) = timestamp {
-        hash.put_bytes(TIMESTAMP_TAG);
-        option_bytes(hash, Some(&timestamp.0.to_be_bytes()));
+        hash.put(timestamp.0 as u64);
     }
 }
 
