@@ -405,7 +405,7 @@ mod tests {
         for profile in [Profile::Log, Profile::Load] {
             let question = Question::new(Era::parse("4.4").unwrap(), profile);
             let kinds: BTreeSet<_> =
-                (0..400).flat_map(|seed| plan::generate(&question, seed).0.kinds).collect();
+                (0..1500).flat_map(|seed| plan::generate(&question, seed).0.kinds).collect();
             assert_eq!(kinds, question.kinds().into_iter().collect(), "{profile}");
         }
     }
