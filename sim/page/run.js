@@ -55,7 +55,7 @@
  * @property {StoryLine[]} story
  * @property {{ of: string, story: number[] }[]} why
  * @property {number} [ends_us]
- * @property {{ event: number, property: string, partition: string | null }[]} violations
+ * @property {{ event: number, property: string, scope?: string, partition: string | null }[]} violations
  * @property {number[]} samples
  * @property {string[]} sampled_metrics
  * @property {Changes<[from: number, to: number][]>} cuts

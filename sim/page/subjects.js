@@ -15,17 +15,17 @@ import { loadView } from "./load.js";
  * @property {string} name
  * @property {(context: import("./run.js").ViewContext) => import("./dom.js").Child[]} render
  * @property {(trace: Trace) => boolean} exists whether the run has anything to show in the view
- * @property {string[]} properties the properties whose violation the view explains
+ * @property {(violation: Trace["violations"][0]) => boolean} [explains] whether the view explains a violation
  */
 
 /** @type {View[]} */
 export const VIEWS = [
-  { name: "Cluster", render: clusterView, exists: () => true, properties: [] },
-  { name: "Groups", render: groupView, exists: ({ groups }) => groups.length > 0, properties: ["bounded-poll-rate", "committed-offset-owner", "coordinator-loads", "group-converges", "one-member-per-instance", "single-owner"] },
-  { name: "Transactions", render: transactionView, exists: ({ transactions }) => transactions.length > 0, properties: ["committed-read", "exactly-one-result", "fenced-producer", "stable-offset-arrives", "stable-offset-monotone", "whole-transaction"] },
-  { name: "Quorum", render: quorumView, exists: ({ quorum }) => quorum.length > 0, properties: ["one-quorum-leader", "committed-metadata", "quorum-high-watermark"] },
-  { name: "Log", render: storageView, exists: ({ partitions }) => partitions.some(({ batches }) => batches), properties: ["retention-allows", "compaction-keeps-latest", "compacted-replicas-agree", "restart-keeps"] },
-  { name: "Load", render: loadView, exists: () => true, properties: [] },
+  { name: "Cluster", render: clusterView, exists: () => true },
+  { name: "Groups", render: groupView, exists: ({ groups }) => groups.length > 0, explains: ({ scope }) => scope === "groups" },
+  { name: "Transactions", render: transactionView, exists: ({ transactions }) => transactions.length > 0, explains: ({ scope }) => scope === "transactions" },
+  { name: "Quorum", render: quorumView, exists: ({ quorum }) => quorum.length > 0, explains: ({ scope }) => scope === "quorum" },
+  { name: "Log", render: storageView, exists: ({ partitions }) => partitions.some(({ batches }) => batches), explains: ({ property }) => ["retention-allows", "compaction-keeps-latest", "compacted-replicas-agree", "restart-keeps"].includes(property) },
+  { name: "Load", render: loadView, exists: () => true },
 ];
 
 /** Returns the name of the view for the most specific thing that happens in a run. @param {Trace} trace */
@@ -49,7 +49,7 @@ function subjectOf({ load, metrics, partitions, transactions, groups, quorum, vi
  */
 export function focusOf(trace) {
   const { violations, story, partitions, groups } = trace;
-  const explaining = VIEWS.find((view) => view.exists(trace) && view.properties.includes(violations[0]?.property));
+  const explaining = VIEWS.find((view) => view.exists(trace) && violations.length > 0 && view.explains?.(violations[0]));
   const violated = violations.find(({ partition }) => partitions.some(({ name }) => name === partition))?.partition;
   const lines = grouped(story, ({ fact }) => fact?.partition);
   const weight = (/** @type {Trace["partitions"][0]} */ { name, agreed, batches }) => (lines.get(name)?.length ?? 0) + 5 * agreed.length + (batches?.length ? 10 : 0);

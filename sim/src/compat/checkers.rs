@@ -6,12 +6,7 @@ pub use crate::observers::checkers::{
 };
 pub use {from_scratch::*, memory::*, properties::*};
 
-pub mod audit {
-    pub use crate::observers::checkers::audit::{
-        Audit, Audited, DeletedUnread, Fate, MissedTombstone, NeverSent, Records, RemovalCause, Removed,
-        SendResult as Told,
-    };
-}
+pub mod audit;
 
 pub mod client_side {
     pub use crate::observers::checkers::client_side::{Anomaly, Kind, anomalies, duplicates_and_disorder};

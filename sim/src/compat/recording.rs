@@ -12,9 +12,17 @@ pub mod facts {
 }
 
 pub mod file {
-    pub use crate::tools::recording::file::{
-        Coordinators, Done, LARGEST, Operation, Recording, Start, Step, epoch_end,
-    };
+    pub use super::operation::{Done, Operation};
+    pub use crate::tools::recording::file::{Coordinators, LARGEST, Recording, Start, Step};
+
+    /// Formats an OffsetsForLeaderEpoch result for comparison with a recording of a real cluster.
+    #[deprecated(
+        since = "0.1.1",
+        note = "use the field `Done::told` instead: it holds the OffsetsForLeaderEpoch result of the real cluster"
+    )]
+    pub fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
+        crate::tools::recording::answers::epoch_end(error, epoch, end_offset)
+    }
 }
 
 pub mod operation {

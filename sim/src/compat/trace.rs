@@ -25,7 +25,7 @@ pub mod layout {
 }
 
 pub mod lines {
-    pub use crate::observers::trace::lines::{Scene, Wording, isr, note, plain};
+    pub use crate::observers::trace::lines::{LineContext as Scene, Wording, isr, note, plain};
 }
 
 pub mod message_lines {
@@ -71,5 +71,5 @@ pub mod replicas {
 }
 
 pub mod story {
-    pub use crate::observers::trace::story::{Ending, StoryInput, StoryInput as Telling, tell};
+    pub use crate::observers::trace::story::{Ending, StoryInput, StoryInput as Telling, render as tell};
 }

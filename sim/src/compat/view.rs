@@ -4,7 +4,7 @@ use super::convert::Convert;
 use super::grammar::ValidScenario;
 use crate::scenarios::run::RunResult;
 
-pub use crate::tools::view::{Causes, End, Head, Kind, Told, ViewModel, ViewModel as Picture};
+pub use crate::tools::view::{Causes, End, Head, Kind, StoryLine as Told, ViewModel, ViewModel as Picture};
 
 impl<'a> ViewModel<'a> {
     pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {

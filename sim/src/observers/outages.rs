@@ -274,7 +274,7 @@ impl Outages {
 
     /// Rechecks the availability of every partition after a process was paused or resumed, or a network link was cut or
     /// restored.
-    pub(crate) fn look_at_all(&mut self, nodes: &Nodes, links: &Links) {
+    pub(crate) fn update_all(&mut self, nodes: &Nodes, links: &Links) {
         self.any_cut = links.any_cut();
         let context = Context { nodes, links, any_cut: self.any_cut };
         Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.update(context));

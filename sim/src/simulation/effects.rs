@@ -10,7 +10,7 @@ use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::net::connection::Direction;
 use crate::engine::net::rules::Verdict;
 use crate::engine::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied, SYSTEM_CONNECT_TIMEOUT};
-use crate::observers::timeline::Scene;
+use crate::observers::timeline::TimelineContext;
 use crate::observers::trace::recorder::Known;
 use crate::simulation::World;
 use kafka::command::Delivery;
@@ -244,8 +244,8 @@ impl World {
             self.metrics.take(self.nodes.now, node, &fact, &self.checks.ledger);
         }
         let cause = self.kernel.cause;
-        if let Some((moments, scene)) = self.scene() {
-            moments.take(id, cause, node, &fact, scene);
+        if let Some((timeline, context)) = self.timeline_mut() {
+            timeline.take(id, cause, node, &fact, context);
         }
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         self.recorder.record(id, cause, self.nodes.now, node, fact, known);
@@ -283,10 +283,10 @@ impl World {
             // belong to an event. This packet's arrival is not an event, because no process handles the packet.
             let sent_by = self.kernel.scheduler.cause;
             let last = EventId(self.kernel.events.saturating_sub(1));
-            if let Some(moments) = &mut self.moments {
+            if let Some(timeline) = &mut self.moments {
                 let World { nodes, metrics, recorder, .. } = self;
-                let scene = Scene { nodes, metrics, names: recorder.names() };
-                moments.take(last, sent_by, from, &fact, scene);
+                let context = TimelineContext { nodes, metrics, names: recorder.names() };
+                timeline.take(last, sent_by, from, &fact, context);
             }
             let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
             self.recorder.record(sent_by, sent_by, self.nodes.now, from, fact, known);

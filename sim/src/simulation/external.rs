@@ -84,7 +84,7 @@ impl World {
         self.kernel.scheduler.turns.grow(self.nodes.slots.len());
         self.kernel.network.add_node(node, links_of);
         self.metrics.add_node();
-        self.moments.iter_mut().for_each(|moments| moments.add_node());
+        self.moments.iter_mut().for_each(|timeline| timeline.add_node());
         let event = self.begin(EventKind::Start, node, EventId::default(), 1);
         self.finish(event);
         node

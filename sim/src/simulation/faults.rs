@@ -1,14 +1,15 @@
 //! The faults that can be injected into a simulated cluster. Each fault is one event and takes effect immediately.
 
 use super::World;
-use crate::base::facts::LifeEvent;
-use crate::base::facts::{DiskFault, EventId, MessageFate, MessageMatch, MessageRuleId, Survives};
+use crate::base::facts::{
+    DiskFault, EventId, LifeEvent, MessageEvent, MessageFate, MessageMatch, MessageRuleId, Survives,
+};
 use crate::base::nodes::Status;
 use crate::engine::kernel::Kernel;
 use crate::engine::kernel::encoding::EventKind;
 use crate::engine::net::idle::IdleTimeout;
 use crate::observers::timeline::Done;
-use crate::observers::trace::recorder::{Known, MessageEvent};
+use crate::observers::trace::recorder::Known;
 use crate::simulation::effects::packet_fact;
 use kafka::ids::NodeId;
 use kafka::time::Micros;
@@ -164,7 +165,7 @@ impl World {
             machine.interrupt(self.nodes.now);
             machine.spin = None;
             self.reschedule(node);
-            self.outages.look_at_all(&self.nodes, &self.kernel.network.links);
+            self.outages.update_all(&self.nodes, &self.kernel.network.links);
         }
         self.finish(id);
     }
@@ -176,7 +177,7 @@ impl World {
         if slot.status == Status::Paused {
             slot.status = Status::Up;
             self.reschedule(node);
-            self.outages.look_at_all(&self.nodes, &self.kernel.network.links);
+            self.outages.update_all(&self.nodes, &self.kernel.network.links);
         }
         self.finish(id);
     }
@@ -219,7 +220,7 @@ impl World {
     pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
         let id = self.fault(Code::Cut, from, &[u64::from(to.0), u64::from(both)]);
         self.kernel.network.links.cut(from, to, both);
-        self.outages.look_at_all(&self.nodes, &self.kernel.network.links);
+        self.outages.update_all(&self.nodes, &self.kernel.network.links);
         self.finish(id);
     }
 
@@ -230,7 +231,7 @@ impl World {
         let now = self.nodes.now;
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         network.heal(scheduler, from, to, now);
-        self.outages.look_at_all(&self.nodes, &self.kernel.network.links);
+        self.outages.update_all(&self.nodes, &self.kernel.network.links);
         self.finish(id);
     }
 
@@ -345,9 +346,9 @@ impl World {
         if code.is_disruptive() {
             self.checks.ledger.transactions.on_fault();
         }
-        if let Some(moments) = &mut self.moments {
+        if let Some(timeline) = &mut self.moments {
             let (what, is_repair) = code.describe();
-            moments.done.push(Done { event: id, what, node, mends: is_repair });
+            timeline.done.push(Done { event: id, what, node, mends: is_repair });
         }
         id
     }

@@ -27,7 +27,7 @@ use crate::engine::net::Network;
 use crate::observers::checkers::Checks;
 use crate::observers::metrics::Metrics;
 use crate::observers::outages::Outages;
-use crate::observers::timeline::{Moments, Scene};
+use crate::observers::timeline::{Timeline, TimelineContext};
 use crate::observers::trace::recorder::Recorder;
 use kafka::admin::Operator;
 use kafka::broker::Broker;
@@ -69,7 +69,7 @@ pub struct World {
     pub outages: Outages,
     /// The run's timeline, which `trial view` displays: the cluster's state after every event. `None` unless the
     /// timeline is enabled.
-    pub moments: Option<Box<Moments>>,
+    pub moments: Option<Box<Timeline>>,
     /// Whether periodic tasks, such as ZooKeeper pings, get a random time offset when the scenario starts. The offset
     /// depends on the seed.
     has_random_phases: bool,
@@ -238,9 +238,9 @@ impl World {
 
     /// Returns the run's timeline, and the data needed to update it: the nodes, the metrics, and the labels (such as
     /// `m1`) of Kafka records. Returns `None` if the timeline is not enabled.
-    pub(crate) fn scene(&mut self) -> Option<(&mut Moments, Scene<'_>)> {
+    pub(crate) fn timeline_mut(&mut self) -> Option<(&mut Timeline, TimelineContext<'_>)> {
         let World { moments, nodes, metrics, recorder, .. } = self;
-        Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
+        Some((moments.as_deref_mut()?, TimelineContext { nodes, metrics, names: recorder.names() }))
     }
 
     /// Returns whether this run records events, or collects metrics or signals. Otherwise the simulator saves time by

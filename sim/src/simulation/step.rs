@@ -497,7 +497,7 @@ impl World {
         }
         if self.nodes.read_committed_metadata(node) {
             self.kernel.scratch.controller = Some(node);
-            self.metrics.look(&self.nodes, node);
+            self.metrics.update(&self.nodes, node);
         }
         self.kernel.turns_to(Category::Kernel);
         let leaves = now + leaves;
@@ -551,11 +551,15 @@ impl World {
             controller: scratch.controller.take(),
         };
         self.checks.observe(observed, &self.nodes);
-        kernel.changes.count(&observed, self.checks.has_turned(&observed));
+        kernel.changes.count(&observed, self.checks.has_role_or_isr_changed(&observed));
         if kernel.check {
             let links = &kernel.network.links;
-            self.outages.observe(&self.checks.turned, &scratch.lives, &self.nodes, links);
+            self.outages.observe(&self.checks.role_or_isr_changed, &scratch.lives, &self.nodes, links);
             self.outages.observe_groups(&scratch.deliveries, &self.nodes, links);
+        }
+        // This check reads the names of the batches that compaction has rewritten, which the timeline needs.
+        if self.checks.has_stored_logs_to_check() {
+            self.check_stored_logs(event);
         }
         if self.moments.is_some() {
             self.extend_timeline(event);
@@ -565,9 +569,6 @@ impl World {
         scratch.handed.clear();
         scratch.lives.clear();
         scratch.ended = None;
-        if self.checks.has_stored_logs_to_check() {
-            self.check_stored_logs(event);
-        }
         if self.recorder.asks_for_waits(self.nodes.now) {
             self.kernel.turns_to(Category::Story);
             self.record_long_waits(event);

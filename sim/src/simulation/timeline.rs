@@ -4,30 +4,31 @@ use super::World;
 use crate::base::facts::EventId;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::Usage;
-use crate::observers::timeline::{Machines, Moments, Scene};
+use crate::observers::timeline::{Machines, Timeline, TimelineContext};
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
 
 impl World {
     /// Starts the timeline, if it is enabled, with the state after the event `last`.
     pub(super) fn begin_timeline(&mut self, last: EventId) {
-        self.update_timeline(|moments, _, scene| moments.begin(last, scene));
+        self.update_timeline(|timeline, _, context| timeline.begin(last, context));
     }
 
     /// Adds the changes of the current event to the timeline.
     #[cold]
     pub(crate) fn extend_timeline(&mut self, event: EventId) {
-        self.update_timeline(|moments, World { kernel, .. }, scene| {
-            moments.after(event, kernel.cause, &kernel.scratch.marks, &kernel.scratch.lives, scene);
+        self.update_timeline(|timeline, World { kernel, .. }, context| {
+            timeline.after(event, kernel.cause, &kernel.scratch.marks, &kernel.scratch.lives, context);
         });
     }
 
-    fn update_timeline(&mut self, update: impl FnOnce(&mut Moments, &World, Scene<'_>)) {
-        let Some(mut moments) = self.moments.take() else { return };
-        let scene = Scene { nodes: &self.nodes, metrics: &self.metrics, names: self.recorder.names() };
-        update(&mut moments, self, scene);
-        moments.read_details(self.kernel.node, self.recorder.entries().len(), scene, self);
-        self.moments = Some(moments);
+    fn update_timeline(&mut self, update: impl FnOnce(&mut Timeline, &World, TimelineContext<'_>)) {
+        let Some(mut timeline) = self.moments.take() else { return };
+        let context =
+            TimelineContext { nodes: &self.nodes, metrics: &self.metrics, names: self.recorder.names() };
+        update(&mut timeline, self, context);
+        timeline.read_details(self.kernel.node, self.recorder.entries().len(), context, self);
+        self.moments = Some(timeline);
     }
 }
 

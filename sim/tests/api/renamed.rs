@@ -12,6 +12,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("Executor", "Crew"),
     ("FixedBy", "Mender"),
     ("FixingChanges", "Cure"),
+    ("LineContext", "Scene"),
     ("RecordRange", "Portion"),
     ("ReleaseResults", "Rung"),
     ("ReplicaRole", "Part"),
@@ -19,6 +20,9 @@ const RENAMED: &[(&str, &str)] = &[
     ("ResultsFile", "Book"),
     ("SendResult", "Told"),
     ("StoryInput", "Telling"),
+    ("StoryLine", "Told"),
+    ("Timeline", "Moments"),
+    ("TimelineContext", "Scene"),
     ("ValidScenario", "Ready"),
     ("ViewModel", "Picture"),
 ];

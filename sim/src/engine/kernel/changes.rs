@@ -41,10 +41,10 @@ impl LooksAt {
 
 impl Changes {
     /// Updates the counters of how often the cluster state has changed. Called after each simulation event.
-    /// `has_turned` is true if the event may have changed the role, leader epoch or ISR of a replica.
+    /// `has_role_or_isr_changed` is true if the event may have changed the role, leader epoch or ISR of a replica.
     #[inline]
-    pub fn count(&mut self, observed: &Observed<'_>, has_turned: bool) {
-        self.roles += u64::from(has_turned || !observed.lives.is_empty());
+    pub fn count(&mut self, observed: &Observed<'_>, has_role_or_isr_changed: bool) {
+        self.roles += u64::from(has_role_or_isr_changed || !observed.lives.is_empty());
         self.logs += u64::from(!observed.marks.is_empty());
         for (_, delivery) in observed.deliveries {
             self.answers += u64::from(matches!(delivery, Delivery::Acked { .. } | Delivery::Failed { .. }));

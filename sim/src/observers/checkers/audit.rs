@@ -18,23 +18,21 @@
 //! first record.
 
 mod records;
-mod released;
 mod removed;
 mod tombstone;
 mod unmatched;
 
-pub use super::memory::log_life::RemovalCause;
+pub use super::memory::cleanup::RemovalCause;
 pub use super::unread::{DeletedUnread, MissedTombstone};
 pub(super) use records::AcknowledgedSend;
 pub(crate) use records::{AuditedRecord, RecordFate};
 pub use records::{Records, SendResult};
-pub use released::{Audited, Fate};
 pub use removed::Removed;
 
 use super::ledger::{Ledger, Names, Outcome, Send};
+use super::memory::cleanup::CleanupHistory;
 use super::memory::committed_log::{CommittedLog, Deletion, Seen, duplicate, find};
 use super::memory::history::History;
-use super::memory::log_life::LogLife;
 use super::memory::reused_offsets::ReusedOffsets;
 use super::memory::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
@@ -116,7 +114,7 @@ impl Audit {
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(committed_log, last, nodes, place, &mut disks));
             }
-            let cleanup = history.lives.get(send.partition);
+            let cleanup = history.cleanups.get(send.partition);
             let mut removed = None;
             let mut account = AuditResult {
                 name: committed_log
@@ -224,7 +222,7 @@ struct Disks<'a> {
 impl Disks<'_> {
     /// Returns whether the batch can be read from the node's disk.
     fn hold(&mut self, node: NodeId, partition: TopicPartition, batch: &BatchInfo) -> bool {
-        let (read, cleanup) = (self.read, self.history.lives.get(partition));
+        let (read, cleanup) = (self.read, self.history.cleanups.get(partition));
         let log = self.logs.entry((node, partition)).or_insert_with(|| {
             let mut log: Vec<BatchInfo> =
                 read(node, partition).iter().map(|batch| original(batch, cleanup)).collect();
@@ -264,7 +262,7 @@ impl Disks<'_> {
         });
         let is_cleaned = self
             .history
-            .lives
+            .cleanups
             .get(send.partition)
             .is_some_and(|cleanup| cleanup.cleaned.contains_key(&batch));
         match decided.get(&batch.base_offset) {
@@ -294,7 +292,7 @@ impl Disks<'_> {
         if send.batch.is_some() || !is_listed(send, ledger) {
             return None;
         }
-        let (read, cleanup) = (self.read, self.history.lives.get(send.partition));
+        let (read, cleanup) = (self.read, self.history.cleanups.get(send.partition));
         let named = self.named.entry(send.partition).or_insert_with(|| {
             let mut named: BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>> = BTreeMap::new();
             for node in committed_log.replicas.iter().map(|seen| seen.node) {
@@ -329,7 +327,7 @@ fn is_listed(send: &Send, ledger: &Ledger) -> bool {
 
 /// Returns the offsets, CRC and other metadata that `batch` had when the leader appended it. Compaction may have
 /// rewritten the batch since then.
-fn original(batch: &RecordBatch, cleanup: Option<&LogLife>) -> BatchInfo {
+fn original(batch: &RecordBatch, cleanup: Option<&CleanupHistory>) -> BatchInfo {
     let stored = BatchInfo::of(&batch.header);
     cleanup.map_or(stored, |cleanup| cleanup.original(&stored))
 }

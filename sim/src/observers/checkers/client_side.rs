@@ -215,7 +215,7 @@ impl ClientSide {
                 for batch in batches {
                     let base = batch.header.base_offset;
                     let is_compacted = || {
-                        history.lives.get(*partition).is_some_and(|cleanup| {
+                        history.cleanups.get(*partition).is_some_and(|cleanup| {
                             cleanup.first_not_cleaned(next.max(cleanup.retained_from), base).is_none()
                         })
                     };
@@ -305,7 +305,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             continue;
         }
         let is_removed =
-            |batch| history.lives.get(send.partition).is_some_and(|cleanup| cleanup.has_touched(&batch));
+            |batch| history.cleanups.get(send.partition).is_some_and(|cleanup| cleanup.has_touched(&batch));
         if is_read(send, read) || send.batch.is_some_and(is_removed) {
             continue;
         }

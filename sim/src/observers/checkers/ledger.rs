@@ -311,7 +311,7 @@ impl Ledger {
                         own.or_else(|| committed_log.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     let known =
                         own.or(there).or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
-                    known.or_else(|| history.lives.get(*partition)?.expired_uncommitted_at(offset))
+                    known.or_else(|| history.cleanups.get(*partition)?.expired_uncommitted_at(offset))
                 });
                 let rest = batch.map_or(Vec::new(), |batch| {
                     self.entries_after(*send, (*partition, batch), *broker, history)

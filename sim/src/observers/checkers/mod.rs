@@ -270,7 +270,7 @@ pub struct Checks {
     release_dependent: Arc<BTreeSet<&'static str>>,
     on: bool,
     /// The replicas that the last event deleted, or whose role, ISR or `min.insync.replicas` it changed.
-    pub(crate) turned: Vec<(NodeId, TopicPartition)>,
+    pub(crate) role_or_isr_changed: Vec<(NodeId, TopicPartition)>,
     /// The last observed state of every replica, and the committed log of every partition.
     pub history: History,
     /// The record of everything that producers sent, and of the results that their applications received.
@@ -307,7 +307,7 @@ impl Default for Checks {
             force: vec![true; PROPERTIES.len()].into(),
             release_dependent: Arc::default(),
             on: false,
-            turned: Vec::new(),
+            role_or_isr_changed: Vec::new(),
             history: History::default(),
             ledger: Ledger::default(),
             consumed: Default::default(),
@@ -418,7 +418,7 @@ impl Checks {
 
     /// Checks the properties against what the last event changed. Returns quickly if nothing changed.
     pub fn observe(&mut self, observed: Observed<'_>, nodes: &Nodes) {
-        self.turned.clear();
+        self.role_or_isr_changed.clear();
         if !self.on {
             for (node, delivery) in observed.deliveries {
                 self.ledger.on_delivery(*node, delivery, observed.at, &self.history);
@@ -440,7 +440,7 @@ impl Checks {
         }
         let mut findings = Vec::new();
         let (received, restored) =
-            (observed.deliveries, self.history.lives.with_originals(observed.deliveries));
+            (observed.deliveries, self.history.cleanups.with_originals(observed.deliveries));
         let observed = Observed { deliveries: restored.as_deref().unwrap_or(received), ..observed };
         self.check_event(observed, received, nodes, &mut findings);
         self.check_quorum(observed, leading.as_ref(), nodes, &mut findings);
@@ -456,8 +456,8 @@ impl Checks {
 
     /// Returns whether the event that was just observed may have changed a replica's role, leader epoch or ISR.
     #[inline]
-    pub(crate) fn has_turned(&self, observed: &Observed<'_>) -> bool {
-        if self.on { !self.turned.is_empty() } else { !observed.marks.is_empty() }
+    pub(crate) fn has_role_or_isr_changed(&self, observed: &Observed<'_>) -> bool {
+        if self.on { !self.role_or_isr_changed.is_empty() } else { !observed.marks.is_empty() }
     }
 
     /// Checks the properties after one event.
@@ -471,7 +471,7 @@ impl Checks {
         nodes: &Nodes,
         findings: &mut Vec<Finding>,
     ) {
-        self.history.lives.tasks.clear();
+        self.history.cleanups.tasks.clear();
         for (client, handed) in observed.handed {
             self.no_silent_gap.on_handed(*client, handed);
             self.reset_for_cause.on_handed(*client, handed);
@@ -508,7 +508,7 @@ impl Checks {
         let (at, event) = (observed.at, observed.event);
         let Checks {
             force,
-            turned,
+            role_or_isr_changed,
             history,
             ledger,
             deletions,
@@ -561,12 +561,12 @@ impl Checks {
             let Some((change, view, committed_log, ever_deleted)) =
                 history.on_replica_changed(*node, *partition, nodes, at)
             else {
-                turned.push((*node, *partition));
+                role_or_isr_changed.push((*node, *partition));
                 stopped_in_turn::on_deletion(history.committed_log_mut(*partition), &mut context);
                 continue;
             };
             if change.role_changed || change.isr_changed || change.minimum_changed {
-                turned.push((*node, *partition));
+                role_or_isr_changed.push((*node, *partition));
             }
             if view.role == Role::Leader && ledger.awaits_appends(*partition) {
                 ledger.on_append(

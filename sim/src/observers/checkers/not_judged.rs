@@ -8,8 +8,8 @@
 //! After an upgrade or a downgrade, the invariants that only one of the releases has are listed for every partition.
 
 use super::Checks;
+use super::memory::cleanup::CleanupHistory;
 use super::memory::committed_log::CommittedLog;
-use super::memory::log_life::LogLife;
 use super::properties::{
     committed_metadata, compacted_replicas_agree, compaction_keeps_latest, isr_refills, one_quorum_leader,
     quorum_high_watermark, retention_allows, unfenced_isr,
@@ -46,14 +46,14 @@ pub(crate) struct NotJudged {
 impl Checks {
     /// Returns the properties that a run which ended at the time `now` did not check, by partition.
     pub(crate) fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
-        let (mut all, untouched) = (Vec::new(), LogLife::default());
+        let (mut all, untouched) = (Vec::new(), CleanupHistory::default());
         for committed_log in self
             .history
             .committed_logs()
             .filter(|committed_log| !is_internal(committed_log.partition.topic.name()))
         {
             let partition = committed_log.partition;
-            let cleanup = self.history.lives.get(partition).unwrap_or(&untouched);
+            let cleanup = self.history.cleanups.get(partition).unwrap_or(&untouched);
             let replicas = nodes.brokers().filter_map(|(_, broker)| nodes.replica(broker, partition));
             let configs: Vec<&TopicConfig> = replicas.map(|view| view.log.config()).collect();
             // If no replica is running, only the topic's own settings in the cluster metadata are known.
@@ -118,12 +118,12 @@ fn has_own_retention(config: &TopicConfig) -> bool {
             || config.retention_ms.is_some_and(|limit| limit != DEFAULT_RETENTION))
 }
 
-fn has_compaction_removed_records(cleanup: &LogLife) -> bool {
+fn has_compaction_removed_records(cleanup: &CleanupHistory) -> bool {
     !cleanup.cleaned.is_empty() || !cleanup.compacted.is_empty()
 }
 
 /// Returns why `compaction-keeps-latest` was not checked in a partition, or `None` if it was.
-fn why_compaction_is_unchecked(cleanup: &LogLife) -> Option<&'static str> {
+fn why_compaction_is_unchecked(cleanup: &CleanupHistory) -> Option<&'static str> {
     if cleanup.was_compaction_checked {
         None
     } else if has_compaction_removed_records(cleanup) {
@@ -134,7 +134,10 @@ fn why_compaction_is_unchecked(cleanup: &LogLife) -> Option<&'static str> {
 }
 
 /// Returns why `compacted-replicas-agree` was not checked in a partition at the end of the run, or `None` if it was.
-fn why_replicas_are_not_compared(committed_log: &CommittedLog, cleanup: &LogLife) -> Option<&'static str> {
+fn why_replicas_are_not_compared(
+    committed_log: &CommittedLog,
+    cleanup: &CleanupHistory,
+) -> Option<&'static str> {
     if !has_compaction_removed_records(cleanup) {
         Some(NOTHING_COMPACTED)
     } else if let Some(exception) = compacted_replicas_agree::exception(committed_log) {

@@ -6,8 +6,8 @@
 //! The checkers read a copy of the disk, so that reading does not affect the simulation. They read a compacted log
 //! whenever it rolls a segment, before the log cleaner can remove the segment's records.
 
+use super::memory::cleanup::CleanupHistory;
 use super::memory::contents::Content;
-use super::memory::log_life::LogLife;
 use super::memory::logical_log::Task;
 use super::properties::compacted_replicas_agree;
 use super::properties::compaction_keeps_latest::{self, Cleaning};
@@ -30,7 +30,7 @@ impl Checks {
     /// [`Checks::check_stored_logs`]).
     #[inline]
     pub(crate) fn has_stored_logs_to_check(&self) -> bool {
-        !self.history.lives.tasks.is_empty() || self.clocks.have_changed()
+        !self.history.cleanups.tasks.is_empty() || self.clocks.have_changed()
     }
 
     /// Schedules a comparison of the replicas of every partition that has been compacted. The next call of
@@ -38,7 +38,7 @@ impl Checks {
     pub(crate) fn compare_compacted_replicas(&mut self) {
         let history = &self.history;
         let cleaned = history.committed_logs().filter(|committed_log| {
-            history.lives.get(committed_log.partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
+            history.cleanups.get(committed_log.partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
         });
         let led = cleaned.filter_map(|committed_log| {
             Some((
@@ -47,7 +47,7 @@ impl Checks {
                 Task::Isr,
             ))
         });
-        self.history.lives.tasks = led.collect();
+        self.history.cleanups.tasks = led.collect();
     }
 
     /// Decodes the batches of a broker's compacted logs. Call this before a disk fault corrupts a batch, because a
@@ -55,9 +55,9 @@ impl Checks {
     pub(crate) fn read_compacted_logs(&mut self, node: NodeId, nodes: &Nodes, disk: &SimDisk) {
         let Some(broker) = nodes.broker(node) else { return };
         for partition in broker.partitions() {
-            let is_compacted = self.history.lives.get(partition).is_some_and(LogLife::is_compacted);
+            let is_compacted = self.history.cleanups.get(partition).is_some_and(CleanupHistory::is_compacted);
             if let Some(view) = nodes.replica(broker, partition).filter(|_| is_compacted) {
-                read_contents(view.log, disk, self.history.lives.get_mut(partition), nodes.now);
+                read_contents(view.log, disk, self.history.cleanups.get_mut(partition), nodes.now);
             }
         }
     }
@@ -73,7 +73,7 @@ impl Checks {
     ) -> Vec<(TopicPartition, RecordBatch)> {
         let (at, mut findings, mut rewritten) = (nodes.now, Vec::new(), Vec::new());
         self.clocks.read_changed(at, |node| machines(node).1);
-        for (node, partition, task) in std::mem::take(&mut self.history.lives.tasks) {
+        for (node, partition, task) in std::mem::take(&mut self.history.cleanups.tasks) {
             let Checks { history, ledger, force, clocks, .. } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
             let log_on = |node| Some(nodes.replica(nodes.broker(node)?, partition)?.log);
@@ -82,7 +82,7 @@ impl Checks {
             else {
                 continue;
             };
-            let mut read = |node, cleanup: &mut LogLife| {
+            let mut read = |node, cleanup: &mut CleanupHistory| {
                 let new = log_on(node).map(|log| read_contents(log, machines(node).0, cleanup, at));
                 rewritten.extend(new.into_iter().flatten().map(|batch| (partition, batch)));
             };
@@ -142,7 +142,12 @@ impl Checks {
 
 /// Reads from disk and decodes the batches of a log whose records the checkers do not know yet. Returns the newly
 /// decoded batches that a log cleaner has rewritten.
-fn read_contents(log: &PartitionLog, disk: &SimDisk, cleanup: &mut LogLife, now: Time) -> Vec<RecordBatch> {
+fn read_contents(
+    log: &PartitionLog,
+    disk: &SimDisk,
+    cleanup: &mut CleanupHistory,
+    now: Time,
+) -> Vec<RecordBatch> {
     let (mut copy, mut rewritten) = (None, Vec::new());
     for info in log.batches_from(log.start_offset()) {
         if cleanup.contents.contains_key(info) {

@@ -8,9 +8,9 @@
 //! `sim/tests/suite/checkers.rs` tests the checkers on running clusters. Those tests inject bugs, and recompute every
 //! property from scratch.
 
+mod cleanup;
 mod clients;
 mod external;
-mod log_life;
 mod losses;
 mod mechanisms;
 mod quorum;

@@ -98,7 +98,7 @@ impl Readers {
     ) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. }
-                if history.lives.get(*partition).is_some_and(|cleanup| cleanup.is_compacted()) =>
+                if history.cleanups.get(*partition).is_some_and(|cleanup| cleanup.is_compacted()) =>
             {
                 let progress = self.progress(*partition, Reader::on(node, nodes));
                 progress.polled_to = progress.polled_to.max(*position);
@@ -237,7 +237,7 @@ impl Checks {
     pub(crate) fn missed_tombstones(&self, nodes: &Nodes) -> Vec<MissedTombstone> {
         let mut missed = Vec::new();
         for ((partition, reader), progress) in self.readers.0.iter() {
-            let Some(cleanup) = self.history.lives.get(*partition) else { continue };
+            let Some(cleanup) = self.history.cleanups.get(*partition) else { continue };
             for (key, value) in &progress.values {
                 let mut tombstones = cleanup.expired_tombstones.get(key).into_iter().flatten().copied();
                 if let Some(offset) = tombstones.find(|offset| (*value..progress.polled_to).contains(offset))

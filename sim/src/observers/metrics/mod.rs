@@ -412,7 +412,7 @@ impl Metrics {
     }
 
     /// Updates a KRaft controller's quorum metrics after it has handled an event.
-    pub(crate) fn look(&mut self, nodes: &Nodes, node: NodeId) {
+    pub(crate) fn update(&mut self, nodes: &Nodes, node: NodeId) {
         if let (Some(sensors), Some((_, raft))) =
             (self.nodes.get_mut(usize::from(node.0)), nodes.quorum_controller(node))
         {

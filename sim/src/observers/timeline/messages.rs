@@ -4,7 +4,7 @@
 //! Every event knows the id of the event that caused it. For an arrival, that is the event that sent the message. This
 //! id is used to find the arriving message in the list.
 
-use super::Scene;
+use super::TimelineContext;
 use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::message_lines;
 use kafka::ids::NodeId;
@@ -79,7 +79,7 @@ impl Messages {
         cause: EventId,
         node: NodeId,
         fact: &Fact<'_>,
-        context: Scene<'_>,
+        context: TimelineContext<'_>,
     ) {
         let Some(message_fact) = message_fact(fact) else { return };
         match message_fact.event {

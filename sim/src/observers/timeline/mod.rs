@@ -132,7 +132,7 @@ pub struct Done {
 
 /// The timeline of a run: the history of the cluster's state, of the injected faults and of the messages.
 #[derive(Clone, Default, Debug)]
-pub struct Moments {
+pub struct Timeline {
     /// Whether recording of the timeline has started. It starts after cluster startup.
     is_on: bool,
     /// The id of the event at which the timeline starts. The timeline's first entries hold the cluster's state just
@@ -174,7 +174,7 @@ pub struct Moments {
 /// Read-only references to the simulation's nodes, metrics and record labels. They are read after each event to build
 /// the timeline of the cluster's state.
 #[derive(Copy, Clone)]
-pub struct Scene<'a> {
+pub struct TimelineContext<'a> {
     /// All nodes of the simulated cluster, with the processes that run on them.
     pub nodes: &'a Nodes,
     /// The metrics that the simulated processes, such as brokers and clients, report.
@@ -183,14 +183,14 @@ pub struct Scene<'a> {
     pub names: &'a Names,
 }
 
-impl Moments {
+impl Timeline {
     /// Makes room for a node that is added during the run.
     pub(crate) fn add_node(&mut self) {
         self.lives.push(Series::default());
     }
 
     /// Starts to record the history of the cluster's state. The history begins with the state after the event `last`.
-    pub fn begin(&mut self, last: EventId, context: Scene<'_>) {
+    pub fn begin(&mut self, last: EventId, context: TimelineContext<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);
         self.lives = vec![Series::default(); context.nodes.slots.len()];
         self.events.push((context.nodes.now, last));
@@ -210,7 +210,7 @@ impl Moments {
         cause: EventId,
         changed: &[(NodeId, TopicPartition)],
         process_events: &[(NodeId, LifeEvent)],
-        context: Scene<'_>,
+        context: TimelineContext<'_>,
     ) {
         if self.is_on {
             let place = (event.0 - self.first.0) as usize;
@@ -227,7 +227,7 @@ impl Moments {
         cause: EventId,
         node: NodeId,
         fact: &Fact<'_>,
-        context: Scene<'_>,
+        context: TimelineContext<'_>,
     ) {
         if self.is_on {
             self.messages.take(event, cause, node, fact, context);
@@ -254,7 +254,7 @@ impl Moments {
         event: EventId,
         changed: &[(NodeId, TopicPartition)],
         process_events: &[(NodeId, LifeEvent)],
-        context: Scene<'_>,
+        context: TimelineContext<'_>,
     ) {
         let nodes = context.nodes;
         let mut has_changed = false;
@@ -289,7 +289,13 @@ impl Moments {
 
     /// Adds a replica's current role, offsets and log to the timeline. Returns whether its role or leader epoch
     /// changed.
-    fn replica(&mut self, event: EventId, node: NodeId, of: TopicPartition, context: Scene<'_>) -> bool {
+    fn replica(
+        &mut self,
+        event: EventId,
+        node: NodeId,
+        of: TopicPartition,
+        context: TimelineContext<'_>,
+    ) -> bool {
         self.changed_replicas.push((node, of));
         let Some(view) = context.nodes.broker(node).and_then(|broker| broker.replica(of)) else {
             let Some(known) = self.replicas.get_mut(&(of, node)) else { return false };

@@ -5,7 +5,7 @@
 //! or change of a role, and otherwise four times per second of simulated time.
 
 use super::details::{Machines, all_nodes};
-use super::{Moments, Scene};
+use super::{Timeline, TimelineContext};
 use crate::base::facts::EventId;
 use crate::observers::metrics::Value;
 use kafka::ids::NodeId;
@@ -14,14 +14,14 @@ use kafka::time::Micros;
 /// The first event after this interval takes a sample.
 pub(super) const SAMPLE_INTERVAL: Micros = Micros(250_000);
 
-impl Moments {
-    /// Records the details and the metrics that an event of `node` has changed. Call it after [`Moments::begin`] and
-    /// after each [`Moments::after`]. `story_lines` is the length of the story so far.
+impl Timeline {
+    /// Records the details and the metrics that an event of `node` has changed. Call it after [`Timeline::begin`] and
+    /// after each [`Timeline::after`]. `story_lines` is the length of the story so far.
     pub(crate) fn read_details(
         &mut self,
         node: NodeId,
         story_lines: usize,
-        context: Scene<'_>,
+        context: TimelineContext<'_>,
         machines: &dyn Machines,
     ) {
         if !self.is_on {
@@ -52,14 +52,20 @@ impl Moments {
     }
 
     /// Reads all metrics of all nodes, unless that was already done after this event.
-    pub(super) fn sample(&mut self, event: EventId, context: Scene<'_>) {
+    pub(super) fn sample(&mut self, event: EventId, context: TimelineContext<'_>) {
         if self.samples.last() != Some(&event) {
             self.samples.push(event);
             all_nodes(context.nodes).for_each(|node| self.measure(event, node, context, is_in_timeline));
         }
     }
 
-    fn measure(&mut self, event: EventId, node: NodeId, context: Scene<'_>, is_wanted: fn(&str) -> bool) {
+    fn measure(
+        &mut self,
+        event: EventId,
+        node: NodeId,
+        context: TimelineContext<'_>,
+        is_wanted: fn(&str) -> bool,
+    ) {
         for name in context.metrics.names(context.nodes, node).into_iter().filter(|name| is_wanted(name)) {
             let value = context.metrics.of(context.nodes, node, name).unwrap_or(Value(None));
             self.metrics.entry((node, name)).or_default().set(event, value);

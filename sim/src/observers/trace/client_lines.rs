@@ -2,7 +2,7 @@
 //! that clients deliver to their applications.
 
 use super::layout::few;
-use super::lines::{Scene, Wording, epoch_of, listed, plain, story_line};
+use super::lines::{LineContext, Wording, epoch_of, listed, plain, story_line};
 use super::{Zoom, group_lines, quorum_lines, transaction_lines};
 use crate::base::nodes::Process;
 use crate::base::record_name::RecordName;
@@ -14,7 +14,7 @@ use kafka::note::ClientNote;
 
 /// Returns the story line for an event that a client reports, such as a metadata refresh. Returns `None` if the line is
 /// too detailed for the story level.
-pub(super) fn client(note: &ClientNote, context: &Scene<'_>) -> Option<Wording> {
+pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wording> {
     let wording = match note {
         ClientNote::MetadataRefreshed { changes, broker } if changes.is_empty() => {
             context.if_recorded(Zoom::Messages)?;
@@ -205,7 +205,7 @@ pub(super) fn client(note: &ClientNote, context: &Scene<'_>) -> Option<Wording> 
 
 /// Returns the story line for a result that a client delivers to its application, such as an acknowledgement. Returns
 /// `None` if the line is too detailed for the story level.
-pub fn delivery(delivery: &Delivery, context: &Scene<'_>) -> Option<Wording> {
+pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wording> {
     let wording = match delivery {
         Delivery::Acked { send, partition, base_offset, .. } => {
             // With `acks=0` there is no response: the producer only knows that the batch was sent.

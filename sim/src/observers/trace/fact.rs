@@ -4,7 +4,7 @@ pub use crate::base::facts::{Fact, MessageEvent};
 
 use super::Zoom;
 use super::client_lines;
-use super::lines::{self, Scene, Wording};
+use super::lines::{self, LineContext, Wording};
 use super::message_lines;
 use crate::base::facts::{LifeEvent, Wait};
 use crate::base::nodes::Process;
@@ -60,49 +60,49 @@ impl Fact<'_> {
 }
 
 /// Returns the printed line for a command that a node receives, or `None` if effects are not being recorded.
-pub(super) fn word_command(command: &dyn Debug, scene: &Scene<'_>) -> Option<Wording> {
-    scene.if_recorded(Zoom::Effects)?;
+pub(super) fn word_command(command: &dyn Debug, context: &LineContext<'_>) -> Option<Wording> {
+    context.if_recorded(Zoom::Effects)?;
     Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
 }
 
 /// Returns the printed line for a fact. Returns `None` if the event has no line at the level of detail that is being
 /// recorded.
-pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
+pub(super) fn word(fact: &Fact<'_>, context: &LineContext<'_>) -> Option<Wording> {
     match fact {
-        Fact::Note(note) => lines::note(note, scene),
-        Fact::Delivery(delivery) => client_lines::delivery(delivery, scene),
-        Fact::Life(life, exit) => Some(lines::plain(Zoom::Story, self::life(*life, *exit, scene)?)),
+        Fact::Note(note) => lines::note(note, context),
+        Fact::Delivery(delivery) => client_lines::delivery(delivery, context),
+        Fact::Life(life, exit) => Some(lines::plain(Zoom::Story, self::life(*life, *exit, context)?)),
         Fact::Request { to, request, event, .. } => {
             let is_ping = matches!(request, Request::ZooKeeper(ZooKeeperRequest::Ping));
-            message(*to, *event, is_ping, scene, |era| match event {
+            message(*to, *event, is_ping, context, |era| match event {
                 MessageEvent::Held | MessageEvent::Released => request.api().name_in(era).to_owned(),
                 _ => message_lines::request(request, era),
             })
         }
         Fact::Response { to, response, event } => {
             let is_pong = matches!(response, Response::ZooKeeper(it) if it.answer == ZooKeeperAnswer::Pong);
-            message(*to, *event, is_pong, scene, |era| match (event, response.api()) {
+            message(*to, *event, is_pong, context, |era| match (event, response.api()) {
                 (MessageEvent::Held | MessageEvent::Released, Some(api)) => {
                     format!("{} response", api.name_in(era))
                 }
-                _ => message_lines::response(response, scene.names, era),
+                _ => message_lines::response(response, context.names, era),
             })
         }
-        Fact::Command(command) => word_command(command, scene),
+        Fact::Command(command) => word_command(command, context),
         Fact::Waits(Wait { what: awaited_event, partition, why: reason }) => {
-            let of = partition.filter(|_| scene.many);
+            let of = partition.filter(|_| context.many);
             let wording = lines::plain(Zoom::Story, format!("waits for {awaited_event}: {reason}"));
             Some(Wording { of, once: true, ..wording })
         }
         Fact::Channel { to, channel, event } => {
-            scene.if_recorded(Zoom::Effects)?;
+            context.if_recorded(Zoom::Effects)?;
             let connection_state = match event {
                 ChannelEvent::Connected { .. } => "connected",
                 ChannelEvent::Accepted => "connection accepted, but the peer does not respond",
                 ChannelEvent::Failed => "could not connect",
                 ChannelEvent::Disconnected => "disconnected",
             };
-            let peer = scene.nodes.name(*to);
+            let peer = context.nodes.name(*to);
             Some(lines::plain(
                 Zoom::Effects,
                 format!("{connection_state}: {connection_type:?} to {peer}", connection_type = channel),
@@ -117,13 +117,13 @@ fn message(
     to: NodeId,
     event: MessageEvent,
     is_ping: bool,
-    scene: &Scene<'_>,
+    context: &LineContext<'_>,
     text: impl Fn(&Era) -> String,
 ) -> Option<Wording> {
     // ZooKeeper pings are so frequent that they are printed only at the highest level of detail.
     let zoom = if is_ping { Zoom::Effects } else { event.zoom() };
-    scene.if_recorded(zoom)?;
-    let (destination, message) = (scene.nodes.name(to), text(scene.era()));
+    context.if_recorded(zoom)?;
+    let (destination, message) = (context.nodes.name(to), text(context.era()));
     let text = match event {
         MessageEvent::Sent => format!("→ {destination}: {message}"),
         MessageEvent::Arrived => format!("{message} arrives at {destination}"),
@@ -134,9 +134,9 @@ fn message(
     Some(lines::plain(zoom, text))
 }
 
-fn life(life: LifeEvent, exit: Option<ExitReason>, scene: &Scene<'_>) -> Option<String> {
+fn life(life: LifeEvent, exit: Option<ExitReason>, context: &LineContext<'_>) -> Option<String> {
     let is_client =
-        matches!(*scene.nodes.slot(scene.node).process, Process::Producer(_) | Process::Consumer(_));
+        matches!(*context.nodes.slot(context.node).process, Process::Producer(_) | Process::Consumer(_));
     let text = match (life, exit) {
         (LifeEvent::Started, _) => return None, // The process reports its own start, in more detail.
         (LifeEvent::Ended, None) if is_client => "is KILLED: loses its memory",

@@ -3,7 +3,7 @@
 
 use super::Zoom;
 use super::layout::few;
-use super::lines::{Scene, Wording, listed, plain};
+use super::lines::{LineContext, Wording, listed, plain};
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
 use kafka::command::CommitError;
@@ -63,7 +63,7 @@ pub(super) fn member(id: &str) -> &str {
 
 /// Returns the group membership of the consumer whose event is being printed. Returns `None` if the node is not a
 /// consumer with a group.
-pub(super) fn member_of<'a>(context: &Scene<'a>) -> Option<&'a Member> {
+pub(super) fn member_of<'a>(context: &LineContext<'a>) -> Option<&'a Member> {
     member_on(context.node, context.nodes)
 }
 
@@ -102,7 +102,7 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
 
 /// Returns the printed line for records that a consumer application has processed. The default output shows the line
 /// only if the consumer group had already processed some of the records.
-pub(super) fn worked(portion: &RecordRange, context: &Scene<'_>) -> (Zoom, String) {
+pub(super) fn worked(portion: &RecordRange, context: &LineContext<'_>) -> (Zoom, String) {
     let again = context.names.done_again();
     if again.is_empty() {
         let RecordRange { partition, from, to } = portion;
@@ -124,7 +124,7 @@ pub(super) fn worked(portion: &RecordRange, context: &Scene<'_>) -> (Zoom, Strin
 }
 
 /// Returns the printed text for an event that a consumer reports about its group membership.
-pub(super) fn of_member(note: &ClientNote, context: &Scene<'_>) -> String {
+pub(super) fn of_member(note: &ClientNote, context: &LineContext<'_>) -> String {
     match note {
         ClientNote::CoordinatorFound { group, broker } => {
             format!("discovers the coordinator of group {group}: {broker}", broker = context.broker(*broker))
@@ -215,7 +215,7 @@ fn rebalance_reason(reason: Reason) -> &'static str {
     }
 }
 
-impl Scene<'_> {
+impl LineContext<'_> {
     /// Returns the printed name of a consumer group member. Appends "(old incarnation)" if the consumer process has
     /// restarted since it joined the group with this member id.
     fn member(&self, id: &str) -> String {
@@ -229,7 +229,7 @@ impl Scene<'_> {
 }
 
 /// Returns the printed line for an event that a group coordinator reports about a group.
-pub(super) fn note(group: &str, note: &GroupNote, context: &Scene<'_>) -> (Zoom, String) {
+pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> (Zoom, String) {
     let member = |id: &str| context.member(id);
     match note {
         GroupNote::MemberJoined { member: id } => {

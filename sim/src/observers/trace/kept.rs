@@ -5,7 +5,7 @@
 //! be reworded without breaking them.
 
 use super::fact::{Fact, MessageEvent};
-use super::lines::Scene;
+use super::lines::LineContext;
 use crate::base::facts::{LifeEvent, Wait};
 use kafka::command::Delivery;
 use kafka::ids::TopicPartition;
@@ -54,9 +54,9 @@ pub struct Kept {
 
 impl Kept {
     /// Extracts the structured data of a fact.
-    pub(super) fn of(fact: &Fact<'_>, scene: &Scene<'_>) -> Kept {
-        let node = |node| Arc::clone(&scene.nodes.slot(node).name);
-        let naming = Naming { era: scene.era(), node: &node };
+    pub(super) fn of(fact: &Fact<'_>, context: &LineContext<'_>) -> Kept {
+        let node = |node| Arc::clone(&context.nodes.slot(node).name);
+        let naming = Naming { era: context.era(), node: &node };
         let kept = |source, kind, fields| Kept { source, kind, partition: None, records: Vec::new(), fields };
         match fact {
             Fact::Note(note) => {
@@ -69,9 +69,9 @@ impl Kept {
                 };
                 let named = named.map(|(kind, name)| (kind, Value::Text(Arc::clone(name))));
                 let fields = named.into_iter().chain(kept.fields).collect();
-                Kept { partition, records: records_of(note, scene), fields, ..kept }
+                Kept { partition, records: records_of(note, context), fields, ..kept }
             }
-            Fact::Delivery(delivery) => of_delivery(delivery, scene, &naming),
+            Fact::Delivery(delivery) => of_delivery(delivery, context, &naming),
             Fact::Life(life, exit) => {
                 let kind = match life {
                     LifeEvent::Started => "Started",
@@ -157,21 +157,25 @@ fn partition_of(note: &Note) -> Option<TopicPartition> {
     }
 }
 
-fn records_of(note: &Note, scene: &Scene<'_>) -> Vec<Arc<str>> {
+fn records_of(note: &Note, context: &LineContext<'_>) -> Vec<Arc<str>> {
     let Note::Replica(partition, note) = note else { return Vec::new() };
     match note {
-        ReplicaNote::AppendedAsLeader { records, .. } => in_batches(*partition, records.entries(), scene),
-        ReplicaNote::AppendedAsFollower { batches, .. } => in_batches(*partition, batches, scene),
-        ReplicaNote::Truncated { dropped, .. } => in_batches(*partition, dropped, scene),
+        ReplicaNote::AppendedAsLeader { records, .. } => in_batches(*partition, records.entries(), context),
+        ReplicaNote::AppendedAsFollower { batches, .. } => in_batches(*partition, batches, context),
+        ReplicaNote::Truncated { dropped, .. } => in_batches(*partition, dropped, context),
         _ => Vec::new(),
     }
 }
 
-fn in_batches(partition: TopicPartition, batches: &[RecordBatch], scene: &Scene<'_>) -> Vec<Arc<str>> {
-    batches.iter().flat_map(|batch| scene.names.of(partition, batch)).cloned().collect()
+fn in_batches(
+    partition: TopicPartition,
+    batches: &[RecordBatch],
+    context: &LineContext<'_>,
+) -> Vec<Arc<str>> {
+    batches.iter().flat_map(|batch| context.names.of(partition, batch)).cloned().collect()
 }
 
-fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
+fn of_delivery(delivery: &Delivery, context: &LineContext<'_>, naming: &Naming<'_>) -> Kept {
     let kept = |partition: Option<TopicPartition>, records, fields| {
         let (source, kind) = (Source::Delivery, delivery.name());
         Kept { source, kind, partition: partition.filter(|of| of.is_known()), records, fields }
@@ -180,12 +184,12 @@ fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> K
         Delivery::Taken { .. } => kept(None, Vec::new(), Vec::new()),
         Delivery::Acked { send, partition, base_offset, broker } => {
             let fields = vec![("offset", base_offset.value(naming)), ("broker", broker.value(naming))];
-            kept(Some(*partition), scene.name_of(*send).into_iter().collect(), fields)
+            kept(Some(*partition), context.name_of(*send).into_iter().collect(), fields)
         }
         Delivery::Failed { send, partition, error, may_have_been_appended } => {
             let in_doubt = ("may_be_written", may_have_been_appended.value(naming));
             let fields = vec![("error", error.value(naming)), in_doubt];
-            kept(Some(*partition), scene.name_of(*send).into_iter().collect(), fields)
+            kept(Some(*partition), context.name_of(*send).into_iter().collect(), fields)
         }
         Delivery::Transaction { call, result } => {
             let fields =
@@ -199,7 +203,7 @@ fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> K
                 ("broker", broker.value(naming)),
                 ("high_watermark", high_watermark.value(naming)),
             ];
-            let names = batches.iter().flat_map(|batch| scene.names.starting_at(*partition, batch, *from));
+            let names = batches.iter().flat_map(|batch| context.names.starting_at(*partition, batch, *from));
             kept(Some(*partition), names.cloned().collect(), fields)
         }
         Delivery::Worked(portion) => {

@@ -57,7 +57,7 @@ pub struct Wording {
 }
 
 /// The context needed to turn a fact into a line of the story.
-pub struct Scene<'a> {
+pub struct LineContext<'a> {
     /// The node that reported the fact.
     pub node: NodeId,
     /// All nodes of the simulated cluster.
@@ -105,7 +105,7 @@ pub(super) fn listed(
     Wording { item: Some(item.into()), after: after.into(), ..plain(zoom, before) }
 }
 
-impl Scene<'_> {
+impl LineContext<'_> {
     /// Returns `Some(())` if output lines at the level of detail `zoom` are being recorded, and `None` otherwise.
     /// Callers apply `?` to the result, to avoid formatting a line that would be discarded.
     pub(super) fn if_recorded(&self, zoom: Zoom) -> Option<()> {
@@ -163,7 +163,7 @@ pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
 }
 
 /// Returns the printed line for a note. Returns `None` if the event has no line at the recorded level of detail.
-pub fn note(note: &Note, context: &Scene<'_>) -> Option<Wording> {
+pub fn note(note: &Note, context: &LineContext<'_>) -> Option<Wording> {
     let mut wording = match note {
         Note::Replica(partition, note) => replica(*partition, note, context)?,
         Note::Broker(note) => super::load_lines::line(note, context).unwrap_or_else(|| broker(note, context)),
@@ -181,7 +181,7 @@ pub fn note(note: &Note, context: &Scene<'_>) -> Option<Wording> {
     Some(wording)
 }
 
-fn replica(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -> Option<Wording> {
+fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<'_>) -> Option<Wording> {
     let prefix = context.of(partition);
     let name = |offset, crc| context.names.is_named(partition, offset, crc);
     let wording = match note {
@@ -414,7 +414,7 @@ fn high_watermark(
     from: Offset,
     to: Offset,
     (members, forgotten): (&[BrokerId], &[BrokerId]),
-    context: &Scene<'_>,
+    context: &LineContext<'_>,
 ) -> Option<Wording> {
     let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
     let passed = view.map_or(&[][..], |view| {
@@ -452,7 +452,7 @@ fn last_stable(log: &PartitionLog, from: Offset, to: Offset) -> String {
     }
 }
 
-fn broker(note: &BrokerNote, context: &Scene<'_>) -> Wording {
+fn broker(note: &BrokerNote, context: &LineContext<'_>) -> Wording {
     match note {
         BrokerNote::Started { clean, partitions } => {
             let text = match (clean, partitions) {
@@ -494,7 +494,7 @@ fn broker(note: &BrokerNote, context: &Scene<'_>) -> Wording {
     }
 }
 
-fn controller(note: &ControllerNote, context: &Scene<'_>) -> Wording {
+fn controller(note: &ControllerNote, context: &LineContext<'_>) -> Wording {
     let this_broker = context.nodes.name(context.node);
     match note {
         ControllerNote::Elected { epoch } => {
@@ -616,7 +616,7 @@ fn controller(note: &ControllerNote, context: &Scene<'_>) -> Wording {
     }
 }
 
-fn zookeeper(note: &ZooKeeperNote, context: &Scene<'_>) -> Wording {
+fn zookeeper(note: &ZooKeeperNote, context: &LineContext<'_>) -> Wording {
     let name = |node: &NodeId| context.nodes.name(*node);
     match note {
         ZooKeeperNote::SessionOpened { node, .. } => {

@@ -3,11 +3,11 @@
 use super::Zoom;
 use super::duration::elapsed;
 use super::layout::{counted, milliseconds};
-use super::lines::{Scene, Wording, listed, plain};
+use super::lines::{LineContext, Wording, listed, plain};
 use kafka::note::{BrokerNote, RequestStage};
 
 /// Returns the output line for an event about a broker's threads, queues or connections, or `None` for any other event.
-pub(super) fn line(note: &BrokerNote, context: &Scene<'_>) -> Option<Wording> {
+pub(super) fn line(note: &BrokerNote, context: &LineContext<'_>) -> Option<Wording> {
     let name = |node: &kafka::ids::NodeId| context.nodes.name(*node);
     let text = match note {
         BrokerNote::HandlersBusy { on_cpu, on_disk, on_lock, queued, waited } => {

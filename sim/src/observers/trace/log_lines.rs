@@ -3,7 +3,7 @@
 use super::Zoom;
 use super::duration::in_two_units;
 use super::layout::few;
-use super::lines::{Scene, Wording, listed, plain};
+use super::lines::{LineContext, Wording, listed, plain};
 use kafka::broker::view::Role;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::PartitionLog;
@@ -13,7 +13,11 @@ use kafka::note::{BrokerNote, ReplicaNote};
 use kafka::time::Micros;
 
 /// Returns the line that a run prints for an event about a log's segments. Returns `None` for other events.
-pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, context: &Scene<'_>) -> Option<Wording> {
+pub(super) fn line(
+    partition: TopicPartition,
+    note: &ReplicaNote,
+    context: &LineContext<'_>,
+) -> Option<Wording> {
     let (zoom, text) = match note {
         ReplicaNote::SegmentRolled { base, reason } => return roll(partition, *base, *reason, context),
         ReplicaNote::SegmentsDeleted { count, first } => {
@@ -110,7 +114,12 @@ pub(super) fn line(partition: TopicPartition, note: &ReplicaNote, context: &Scen
 
 /// Returns the line that a run prints when a log rolls a new segment. At the default level of detail, repeated rolls
 /// for the same reason share one line.
-fn roll(partition: TopicPartition, base: Offset, reason: RollReason, context: &Scene<'_>) -> Option<Wording> {
+fn roll(
+    partition: TopicPartition,
+    base: Offset,
+    reason: RollReason,
+    context: &LineContext<'_>,
+) -> Option<Wording> {
     let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
     let is_in_story = !partition.topic.name().starts_with("__")
         && view.is_some_and(|view| view.role == Role::Leader && roll_matters(view.log, base, reason));

@@ -2,7 +2,7 @@
 //! and its controller, and the controller's decisions.
 
 use super::Zoom;
-use super::lines::{Scene, Wording, epoch_of, isr, plain};
+use super::lines::{LineContext, Wording, epoch_of, isr, plain};
 use kafka::command::OperatorError;
 use kafka::era::Era;
 use kafka::error::KafkaError;
@@ -103,7 +103,7 @@ pub fn moving(all: &[OngoingReassignment]) -> String {
 }
 
 /// Returns the printed line for an event that the KRaft metadata quorum or its controller reports.
-pub fn note(note: &QuorumNote, context: &Scene<'_>) -> Wording {
+pub fn note(note: &QuorumNote, context: &LineContext<'_>) -> Wording {
     match note {
         QuorumNote::BecameMember { role: "Leader", epoch, .. } => {
             let voters =

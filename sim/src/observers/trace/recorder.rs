@@ -16,14 +16,12 @@ mod live;
 mod selection;
 mod traffic;
 
-pub use super::entry::{Entry, Line, Voice};
-pub use super::fact::{Fact, MessageEvent};
-
 use super::columns::is_printed;
+use super::entry::{Entry, Line, Voice};
 use super::fact::word;
 use super::kept::{Kept, Source};
 use super::lanes::Lanes;
-use super::lines::{Scene, Wording};
+use super::lines::{LineContext, Wording};
 use super::names::Names;
 use super::news::News;
 use super::repeats::{Kind, RepeatSummary, Repeats};
@@ -32,7 +30,7 @@ use super::tables::Tables;
 use super::timer_lines::{self, Move, PendingMoves};
 use super::waits::Waits;
 use super::{MERGE_WINDOW, Zoom};
-use crate::base::facts::{EventId, LifeEvent, Wait};
+use crate::base::facts::{EventId, Fact, LifeEvent, Wait};
 use crate::base::nodes::Nodes;
 use crate::engine::net::Network;
 use crate::observers::checkers::ledger::Ledger;
@@ -433,7 +431,8 @@ impl Recorder {
         // property is violated right after the event, the line is printed as a possible cause.
         let is_cause = matches!(fact, Fact::Note(Note::ZooKeeper(_)));
         let closest = if is_cause { Zoom::Effects } else { self.closest };
-        let context = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
+        let context =
+            LineContext { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
         let mut wording = word(fact, &context)?;
         if !is_news {
             wording.zoom = wording.zoom.max(Zoom::Messages);
@@ -539,8 +538,8 @@ impl Recorder {
 }
 
 /// Builds the printed line for a fact.
-fn line(origin: Origin, kept: Kept, wording: Wording, lanes: Arc<str>, context: &Scene<'_>) -> Line {
-    let Scene { node, nodes, .. } = *context;
+fn line(origin: Origin, kept: Kept, wording: Wording, lanes: Arc<str>, context: &LineContext<'_>) -> Line {
+    let LineContext { node, nodes, .. } = *context;
     let Origin { at, event, cause } = origin;
     let Wording { zoom, of, before, item, after, several, records, decided, gathers, once, .. } = wording;
     // Print the controller's name with its broker id. Every broker runs a controller, and two controllers may both

@@ -72,7 +72,7 @@ const MOST_TABLES: usize = 8;
 const LONG_WAIT: Micros = Micros(1_000_000);
 
 /// Formats the story as text.
-pub fn tell(input: &StoryInput<'_>) -> String {
+pub fn render(input: &StoryInput<'_>) -> String {
     let paint = Paint { color: input.color };
     let mut out = String::new();
     let shown = Shown::of(input);

@@ -1,11 +1,11 @@
 //! The lines that a run prints when a replication throttle begins to hold back records.
 
-use super::lines::Scene;
+use super::lines::LineContext;
 use kafka::config::ThrottleSide;
 use kafka::note::ReplicaNote;
 
 /// Returns the text for an event of a replication throttle. Returns `None` for other events.
-pub(super) fn text(note: &ReplicaNote, context: &Scene<'_>) -> Option<String> {
+pub(super) fn text(note: &ReplicaNote, context: &LineContext<'_>) -> Option<String> {
     let (action, side, rate) = match *note {
         ReplicaNote::LeaderThrottled { follower, rate } => {
             (format!("THROTTLES {}", context.broker(follower)), ThrottleSide::Leader, rate)

@@ -112,7 +112,7 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     // Lost records whose values the simulator generated are reported as counts, not individually. Keep one count for
     // each cause of loss, such as `acks=1`.
     let mut nameless: Vec<(Option<&str>, u64)> = Vec::new();
-    for (record, declared) in result.audit.lost() {
+    for (record, declared) in result.audit.losses() {
         // Report a lost record by name only if `is.loses` lists its value. Count all other lost records. These are
         // records with generated values, and tombstones, which can have a name but no value.
         if !record.is_named || !is.loses.iter().any(|name| **name == *record.name) {

@@ -9,7 +9,7 @@ use super::setup;
 use crate::observers::checkers::client_side::{anomalies, duplicates_and_disorder};
 use crate::observers::trace::Zoom;
 use crate::observers::trace::layout::{PAGE, page, table, wrapped};
-use crate::observers::trace::story::{Ending, StoryInput, tell};
+use crate::observers::trace::story::{Ending, StoryInput, render};
 use crate::scenarios::compare::{differences, fits};
 use crate::scenarios::deciding_rule::{differences as differences_of_eras, neighbours};
 use crate::scenarios::file::{NOTHING_BROKEN, Verdict};
@@ -129,7 +129,7 @@ fn render_story(
     // Describe the cluster set-up in the heading of the run's output. The reader needs it before the first `ask` step,
     // which asks the reader what will happen next.
     let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
-    tell(&StoryInput {
+    render(&StoryInput {
         title: &scenario.title,
         about: &scenario.about,
         era: era.to_string(),
@@ -198,7 +198,7 @@ fn losses(result: &RunResult) -> Option<String> {
 /// Returns the settings or faults, such as `acks=1`, that allowed Kafka to lose the records that a run lost. Returns
 /// `None` if any lost record has no such cause.
 fn causes(result: &RunResult) -> Option<String> {
-    let mut causes: Vec<Option<&str>> = result.audit.lost().map(|(_, declared)| declared).collect();
+    let mut causes: Vec<Option<&str>> = result.audit.losses().map(|(_, declared)| declared).collect();
     causes.sort_unstable();
     causes.dedup();
     causes.into_iter().collect::<Option<Vec<&str>>>().map(|causes| causes.join(" and "))
@@ -238,7 +238,7 @@ pub fn left_the_file_in_words(result: &RunResult) -> Vec<String> {
 /// - lost a record that Kafka should have kept under the run's settings;
 /// - did not follow its scenario file, for example because an `expect` step failed.
 pub fn is_broken(result: &RunResult) -> bool {
-    let undeclared = result.audit.lost().any(|(_, declared)| declared.is_none());
+    let undeclared = result.audit.losses().any(|(_, declared)| declared.is_none());
     !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
 }
 
@@ -247,7 +247,7 @@ pub fn is_broken(result: &RunResult) -> bool {
 fn kept(result: &RunResult) -> String {
     let mut kept = Vec::new();
     let mut others = 0;
-    for record in result.audit.records.each().filter(|record| record.fate.is_kept()) {
+    for record in result.audit.records.all().filter(|record| record.fate.is_kept()) {
         match record.is_named {
             true => kept.push(record.name.to_string()),
             false => others += record.sends,

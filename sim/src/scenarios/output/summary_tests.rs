@@ -38,7 +38,7 @@ fn what_is_sent_to_a_machine_without_power_is_lost_from_every_seed() {
     let ready = ready(&format!("{THREE}, {UNANSWERED}"), steps, "", &[]);
     for seed in 0..6 {
         let result = run(&ready, seed);
-        let kept = result.audit.records.iter().filter(|record| record.fate.is_kept()).count() as u64;
+        let kept = result.audit.records.all().filter(|record| record.fate.is_kept()).count() as u64;
         assert_eq!(kept + result.figures.lost, 600, "seed {seed}: each is kept or lost");
         assert!(kept < 200 && result.figures.really_written() == kept);
         assert_eq!(
@@ -56,7 +56,7 @@ fn a_leader_that_stamps_records_hides_no_loss() {
     let steps = r#"{ "workload": { "to": "orders-0", "every": "20ms", "for": "6s" } }, { "run_for": "3s" },
         { "power_off": "broker-0" }, { "run_for": "30s" }"#;
     let result = result(&format!("{stamped}, {UNANSWERED}"), steps);
-    let kept = result.audit.records.iter().filter(|record| record.fate.is_kept()).count();
+    let kept = result.audit.records.all().filter(|record| record.fate.is_kept()).count();
     assert_eq!((kept, result.figures.lost), (150, 150), "as many as the log has records");
 }
 
@@ -136,7 +136,10 @@ fn a_disk_that_is_out_of_order_keeps_what_it_has() {
         );
         let result = result(cluster, &steps);
         assert!(result.unmet.is_none(), "{}", result.unmet.unwrap());
-        assert_eq!(result.audit.records[0].fate, crate::observers::checkers::audit::Fate::Waiting);
+        assert_eq!(
+            result.audit.records.all().next().unwrap().fate,
+            crate::observers::checkers::audit::RecordFate::Waiting
+        );
         assert!(result.verdict.holds());
     }
 }

@@ -75,7 +75,7 @@ use crate::scenarios::step::{Kind, Step, When};
 
 use crate::base::facts::MessageRuleId;
 use crate::base::spec::WorldSpec;
-use crate::observers::trace::recorder::Voice;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::{RunOptions, World};
 use groups::Applications;

@@ -70,7 +70,7 @@ impl Runner<'_> {
         }
         let mut nameless_losses = 0;
         let mut allowed_by = Vec::new();
-        for (record, declared) in audit.lost() {
+        for (record, declared) in audit.losses() {
             match self.sends.batch_of(&record.name).filter(|_| record.is_named) {
                 Some(values) => verdict.loses.extend(values.iter().cloned()),
                 None => nameless_losses += record.sends,

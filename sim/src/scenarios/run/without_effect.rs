@@ -17,7 +17,7 @@ use super::watch::asks_for_illegal_state;
 use super::{At, Runner, Stop, Trigger, Unmet, any_condition};
 use crate::base::facts::MessageRuleId;
 use crate::base::nodes::Status;
-use crate::observers::trace::recorder::Voice;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::file::{Scenario, Ties};
 use crate::scenarios::source::Path;
 use crate::scenarios::step::Step;

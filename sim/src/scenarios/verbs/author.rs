@@ -2,7 +2,7 @@
 //! run.
 
 use super::{Verb, verb};
-use crate::observers::trace::recorder::Voice;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::mentions::sentence;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;

@@ -1,8 +1,8 @@
 //! The scenario steps for members of consumer groups: subscribing, processing records, pausing, seeking and leaving.
 
 use super::{Verb, verb};
+use crate::observers::trace::entry::Voice;
 use crate::observers::trace::group_lines::thread;
-use crate::observers::trace::recorder::Voice;
 use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::members::{member, members};
 use crate::scenarios::check::mentions::{partition_at, partitions, topic};

@@ -2,7 +2,7 @@
 
 use super::{Verb, verb};
 use crate::base::nodes::{ALL_CLIENTS, CLIENT_PREFIX};
-use crate::observers::trace::recorder::Voice;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::mentions::link_end;
 use crate::scenarios::names::Names;

@@ -1,7 +1,7 @@
 //! The scenario steps that advance virtual time, wait for a condition, or assert a condition.
 
 use super::{Step, Verb, verb};
-use crate::observers::trace::recorder::Voice;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::settings::SettingsCheck;
 use crate::scenarios::check::size::Size;

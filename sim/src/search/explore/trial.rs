@@ -336,7 +336,8 @@ impl Question {
         let (checks, nodes) = (&result.world.checks, &result.world.nodes);
         let excuses = excuses(&checks.history, nodes);
         let mut declared = BTreeMap::new();
-        for (by, count) in result.audit.lost().filter_map(|(lost, declared)| Some((declared?, lost.count))) {
+        for (by, count) in result.audit.losses().filter_map(|(lost, declared)| Some((declared?, lost.count)))
+        {
             *declared.entry(by).or_default() += count;
         }
         Outcome {
@@ -363,7 +364,7 @@ impl Question {
                 names.push(violation.property);
             }
         }
-        if names.is_empty() && result.audit.lost().any(|(_, declared)| declared.is_none()) {
+        if names.is_empty() && result.audit.losses().any(|(_, declared)| declared.is_none()) {
             names.push(UNDECLARED_LOSS);
         }
         if result.unmet.is_some() {

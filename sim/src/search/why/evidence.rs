@@ -10,7 +10,7 @@ use super::deleted_producer_state;
 use super::missed_epoch_start;
 use super::missed_tombstone::Observer;
 use crate::observers::checkers::Violation;
-use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, Drop};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, Drop, find};
 use crate::observers::checkers::properties::KEPT_POSITION;
 use crate::scenarios::cluster::JournalWord;
 use crate::scenarios::run::{Budget, Going};
@@ -165,6 +165,9 @@ impl Run<'_> {
 fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Time) -> Option<String> {
     let missing = violation.filter(|violation| OF_A_MISSING_RECORD.contains(&violation.property));
     let is_evidence = |committed_log: &CommittedLog, drop: &Drop| {
+        if !drop.by_loss || drop.at > until {
+            return false;
+        }
         let batch = drop.batch;
         let is_lost = committed_log.lost.iter().any(|(lost, _)| lost.batch == batch);
         let was_committed =
@@ -184,13 +187,9 @@ fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Ti
                 .iter()
                 .filter(|seen| seen.alive || !committed_log.lossy.contains(&seen.node));
             committed_log.drops.iter().any(is_later_removal)
-                || intact.any(|seen| seen.batches.iter().any(|own| *own == batch))
+                || intact.any(|seen| find(&seen.batches, batch.base_offset) == Some(&batch))
         };
-        drop.by_loss
-            && drop.at <= until
-            && was_committed
-            && is_related
-            && (violation.is_some() || is_lost && had_other_copy())
+        was_committed && is_related && (violation.is_some() || is_lost && had_other_copy())
     };
     world.checks.history.committed_logs().find_map(|committed_log| {
         let drop = committed_log.drops.iter().find(|drop| is_evidence(committed_log, drop))?;

@@ -91,7 +91,7 @@ impl Failure {
             }
         }
         all.sort_by_key(strength);
-        for (_, declared) in result.audit.lost() {
+        for (_, declared) in result.audit.losses() {
             let loss = declared.and_then(DeclaredLoss::parse).map(Failure::Loses);
             if let Some(loss) = loss
                 && !all.contains(&loss)
@@ -114,7 +114,7 @@ impl Failure {
             Failure::Violates(property) => {
                 result.violations.iter().any(|violation| violation.property == *property)
             }
-            Failure::Loses(loss) => result.audit.lost().any(|(_, declared)| declared == Some(loss.name())),
+            Failure::Loses(loss) => result.audit.losses().any(|(_, declared)| declared == Some(loss.name())),
         }
     }
 
@@ -125,7 +125,10 @@ impl Failure {
         let (partition, batch) = self.about(result)?;
         let committed_log = history.get(partition)?;
         if committed_log.down_with_data_loss(&batch).is_some()
-            && result.audit.lost().any(|(record, _)| record.batch == Some(batch) && record.copies.is_empty())
+            && result
+                .audit
+                .losses()
+                .any(|(record, _)| record.batch == Some(batch) && record.copies.is_empty())
         {
             return Some("a power loss or disk damage".into());
         }
@@ -135,7 +138,7 @@ impl Failure {
     /// Returns the batch that this failure is about, if it is about a batch that was removed or lost.
     pub fn about(&self, result: &RunResult) -> Option<(kafka::ids::TopicPartition, BatchInfo)> {
         let of_audit = || {
-            let mut lost = result.audit.lost();
+            let mut lost = result.audit.losses();
             lost.find_map(|(record, _)| Some((record.partition, record.batch?)))
         };
         match self {

@@ -4,10 +4,10 @@
 //!    a way that its settings allow, such as `acks=1`.
 //! 2. [`case`]: a test case, which consists of a scenario, a Kafka release and a seed. A test case can be rerun with
 //!    one of Kafka's behaviours changed, or with a step removed. Steps that cannot be carried out are skipped.
-//! 3. [`search`]: identifies the cause of a failure by finding a fix ([`fixing_changes`]) that makes the run pass. A fix applies
-//!    behaviours of later releases ([`change`]), or prevents known Kafka bugs ([`known`]). The fix must be relevant to
-//!    the violated property (`scope`), and must also work with different timing (`confirm`). A known bug is accepted as
-//!    the cause only if the run shows evidence of it (`evidence`).
+//! 3. [`search`]: identifies the cause of a failure by finding a fix ([`fixing_changes`]) that makes the run pass. A
+//!    fix applies behaviours of later releases ([`change`]), or prevents known Kafka bugs ([`known`]). The fix must be
+//!    relevant to the violated property (`scope`), and must also work with different timing (`confirm`). A known bug is
+//!    accepted as the cause only if the run shows evidence of it (`evidence`).
 //! 4. [`causes`]: searches for the cause of every failure of a randomly generated test case. [`only_known`] checks
 //!    whether all of those causes are known Kafka bugs.
 //! 5. [`mod@slice`]: selects the events that led to the failure, by following their causes backwards from the
@@ -36,7 +36,7 @@ pub mod only_known;
 mod prevention;
 mod related;
 pub mod report;
-mod scope;
+pub(crate) mod scope;
 pub mod search;
 pub mod slice;
 pub mod variations;

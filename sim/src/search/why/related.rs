@@ -8,8 +8,8 @@
 use super::scope::Scope;
 use crate::observers::checkers::Violation;
 use crate::observers::trace::Zoom;
+use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
-use crate::observers::trace::recorder::{Entry, Line};
 use kafka::command::TransactionCall;
 use kafka::ids::TopicPartition;
 use kafka::note::value::Value;

@@ -7,8 +7,9 @@
 use kafka::rules::Subject;
 
 /// The part of Kafka that a failure is about.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Scope {
+#[derive(Copy, Clone, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Scope {
     /// The failure is about the elections or the log of the KRaft metadata quorum.
     Quorum,
     /// The failure is about a partition's replicas, leader or ISR.
@@ -99,7 +100,7 @@ const PROPERTIES: &[(Scope, &[&str])] = &[
 impl Scope {
     /// Returns the component of Kafka that a failure is about. `failure` is the name of a violated property, or of
     /// another way in which a test run can fail.
-    pub(super) fn of(failure: &str) -> Scope {
+    pub(crate) fn of(failure: &str) -> Scope {
         let listed = PROPERTIES.iter().find(|(_, names)| names.contains(&failure));
         listed.map_or(Scope::Everything, |(scope, _)| *scope)
     }

@@ -21,10 +21,10 @@ use super::related::{is_elsewhere, related};
 use super::scope::Scope;
 use crate::base::facts::EventId;
 use crate::observers::checkers::Violation;
-use crate::observers::checkers::audit::{Audited, Fate};
+use crate::observers::checkers::audit::{AuditedRecord, RecordFate};
 use crate::observers::trace::Zoom;
+use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
-use crate::observers::trace::recorder::{Entry, Line};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Going, Gone, Keep, RunResult, go};
 use crate::scenarios::step::{Kind, Step};
@@ -127,7 +127,7 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
     let is_it = |violation: &&Violation| *failure == Failure::Violates(violation.property);
     let report = match gone.result.violations.iter().find(is_it) {
         Some(violation) => violation.report.clone(),
-        None => gone.result.audit.lost().take(1).filter_map(|(record, _)| how_lost(record)).collect(),
+        None => gone.result.audit.losses().take(1).filter_map(|(record, _)| how_lost(record)).collect(),
     };
     Ok(Slice {
         told,
@@ -138,8 +138,8 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
 }
 
 /// Describes in a sentence how a record was lost. Returns `None` if it was not lost.
-fn how_lost(record: &Audited) -> Option<String> {
-    let Fate::Lost { declared, how } = &record.fate else { return None };
+fn how_lost(record: &AuditedRecord) -> Option<String> {
+    let RecordFate::Lost { declared, how } = &record.fate else { return None };
     let (record, how_it_was_lost) = (&record.name, how);
     Some(match declared {
         Some(setting_or_fault) => {
@@ -152,8 +152,8 @@ fn how_lost(record: &Audited) -> Option<String> {
 /// Returns the value (such as `m1`) that identifies the record which a failure is about.
 fn record(result: &RunResult, failure: &Failure) -> Option<String> {
     let (partition, batch) = failure.about(result)?;
-    let of_batch = |record: &Audited| record.partition == partition && record.batch == Some(batch);
-    let found = result.audit.records.each().find(of_batch);
+    let of_batch = |record: &AuditedRecord| record.partition == partition && record.batch == Some(batch);
+    let found = result.audit.records.all().find(of_batch);
     found.map(|record| record.name.to_string())
 }
 

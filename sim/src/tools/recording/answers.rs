@@ -115,7 +115,7 @@ fn epoch_ends(at: &At<'_>) -> Result<String, Found> {
 
 /// Formats an OffsetsForLeaderEpoch result. A version 0 response (up to Kafka 1.1) has no leader epoch field, so
 /// clients report the epoch as -1. Such a missing epoch is shown as `-`.
-pub(super) fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
+pub(crate) fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
     let epoch = match epoch {
         _ if end_offset < 0 => "-1".to_owned(),
         Some(epoch) if epoch >= 0 => epoch.to_string(),

@@ -3,9 +3,8 @@
 //! The file's `mode` key gives the kind of cluster: ZooKeeper, KRaft with dedicated controllers, or KRaft with combined
 //! nodes.
 
-pub use super::operation::{Done, Operation};
-
 use super::operation::Reader;
+use super::operation::{Done, Operation};
 use super::reader::At;
 use super::then::{self, Seen};
 use super::then_transactions;
@@ -340,13 +339,4 @@ pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
         _ => format!("there is no setting `{setting_name}` in this Kafka release"),
     };
     (path.key(setting_name), Problem::new(what))
-}
-
-/// Formats an OffsetsForLeaderEpoch result for comparison with a recording of a real cluster.
-#[deprecated(
-    since = "0.1.1",
-    note = "use the field `Done::told` instead: it holds the OffsetsForLeaderEpoch result of the real cluster"
-)]
-pub fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
-    super::answers::epoch_end(error, epoch, end_offset)
 }

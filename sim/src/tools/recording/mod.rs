@@ -15,7 +15,7 @@
 //! comparison searches for a timing that gives the recorded outcome of each race. It reports the timing changes that it
 //! needed. Any other difference is a mismatch.
 
-mod answers;
+pub(crate) mod answers;
 mod checkpoints;
 mod cluster;
 pub mod compare;

@@ -7,6 +7,7 @@ use crate::base::facts::EventId;
 use crate::engine::load::ByActivity;
 use crate::observers::checkers::ledger::{Outcome, acks_name};
 use crate::observers::timeline::{Batch, Log, Removal, Series, Storage, is_sampled};
+use crate::search::why::scope::Scope;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,7 +46,8 @@ impl ViewModel<'_> {
         let metrics = self.moments.metrics.keys().map(|(_, name)| *name);
         let violations = self.world.checks.violations().iter().map(|violation| {
             let partition = self.moments.agreed.contains_key(&violation.partition).then(|| violation.partition.to_string());
-            json!({ "event": self.number(violation.event), "property": violation.property, "partition": partition })
+            let (event, property) = (self.number(violation.event), violation.property);
+            json!({ "event": event, "property": property, "scope": Scope::of(property), "partition": partition })
         });
         json!({
             "ends_us": self.world.now().0,

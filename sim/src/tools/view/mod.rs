@@ -15,11 +15,11 @@ pub mod perfetto;
 mod story;
 pub mod trace;
 
-pub use story::{Kind, Told};
+pub use story::{Kind, StoryLine};
 
 use crate::base::facts::EventId;
 use crate::observers::checkers::Violation;
-use crate::observers::timeline::Moments;
+use crate::observers::timeline::Timeline;
 use crate::observers::trace::audit_lines;
 use crate::observers::trace::recorder::Recorder;
 use crate::scenarios::report::{in_full, is_broken, judged, of_clients};
@@ -92,9 +92,9 @@ pub struct ViewModel<'a> {
     /// The simulated cluster at the end of the run.
     pub world: &'a World,
     /// The timeline of the cluster's state during the run.
-    pub moments: &'a Moments,
+    pub moments: &'a Timeline,
     /// The lines of the story.
-    pub story: Vec<Told>,
+    pub story: Vec<StoryLine>,
     /// The result of the run; `None` for a replayed recording of a real cluster, which has no such result.
     pub end: Option<End>,
     /// The causes of each failure, the most severe failure first.
@@ -169,7 +169,7 @@ impl<'a> ViewModel<'a> {
     }
 }
 
-fn kept(world: &World) -> &Moments {
+fn kept(world: &World) -> &Timeline {
     world.moments.as_deref().expect("the run recorded its timeline")
 }
 

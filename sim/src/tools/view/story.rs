@@ -4,7 +4,7 @@
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::Violation;
-use crate::observers::timeline::Moments;
+use crate::observers::timeline::Timeline;
 use crate::observers::trace::entry::{Entry, Voice};
 use crate::observers::trace::json;
 use crate::observers::trace::recorder::Recorder;
@@ -47,7 +47,7 @@ impl Kind {
 
 /// One line of the story on the HTML page.
 #[derive(Clone, Debug)]
-pub struct Told {
+pub struct StoryLine {
     /// The event that belongs to this line: the HTML page shows the cluster as it was after this event.
     pub event: EventId,
     /// The simulated time of this line in the story on the HTML page.
@@ -72,17 +72,17 @@ pub struct Told {
 pub(super) fn lines(
     recorder: &Recorder,
     nodes: &Nodes,
-    timeline: &Moments,
+    timeline: &Timeline,
     violations: &[Violation],
-) -> (Vec<Told>, Vec<Option<usize>>) {
+) -> (Vec<StoryLine>, Vec<Option<usize>>) {
     let entries = recorder.entries();
-    let mut story: Vec<Told> = Vec::new();
+    let mut story: Vec<StoryLine> = Vec::new();
     let mut places = Vec::new();
     // Selecting a line on the HTML page shows the cluster as it was after that line's event. Some lines, such as
     // remarks by the scenario's author, have no event of their own. They use the event of the preceding line.
     let mut now = timeline.first;
     for (index, entry) in entries.iter().enumerate() {
-        let plain = |event: EventId, kind: Kind, text: String| Told {
+        let plain = |event: EventId, kind: Kind, text: String| StoryLine {
             event,
             at: timeline.time(event),
             kind,
@@ -95,7 +95,7 @@ pub(super) fn lines(
         let story_line = match entry {
             Entry::Step { at, heading } => {
                 now = before(&entries[index..], timeline).max(now);
-                Some(Told { at: *at, ..plain(now, Kind::Step, heading.clone()) })
+                Some(StoryLine { at: *at, ..plain(now, Kind::Step, heading.clone()) })
             }
             Entry::Words { voice, text } => {
                 let kind = match voice {
@@ -109,7 +109,7 @@ pub(super) fn lines(
             Entry::Line(line) => recorder.sentence(line).map(|text| {
                 now = line.until.max(now);
                 let is_fault = line.is_of(&["Killed", "Exited", "LostPower", "DiskDamaged"]);
-                Told {
+                StoryLine {
                     event: now,
                     at: line.at,
                     kind: if is_fault { Kind::Fault } else { Kind::Fact },
@@ -126,7 +126,7 @@ pub(super) fn lines(
                 let event = violations.iter().find(is_it).map_or(now, |found| found.event);
                 now = event.min(timeline.last_until(Time::NEVER)).max(now);
                 let text = format!("{property}\n{}", report.join("\n"));
-                Some(Told { at: *at, ..plain(now, Kind::Violated, text) })
+                Some(StoryLine { at: *at, ..plain(now, Kind::Violated, text) })
             }
             // Skip the tables of replica logs that the text output has, because the HTML page draws the logs itself.
             Entry::Table { .. } => None,
@@ -142,7 +142,7 @@ pub(super) fn lines(
 ///
 /// The result is the last event before the next scenario step or reported event in `entries`. A heading therefore shows
 /// the cluster's state before its step takes effect. A remark shows the state after everything that precedes it.
-fn before(entries: &[Entry], timeline: &Moments) -> EventId {
+fn before(entries: &[Entry], timeline: &Timeline) -> EventId {
     let last = timeline.last_until(Time::NEVER);
     let mut until = last;
     for entry in entries {

@@ -3,7 +3,7 @@
 //! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the end of cluster startup.
 
 use super::details::merged;
-use super::{Causes, Head, Told, ViewModel};
+use super::{Causes, Head, StoryLine, ViewModel};
 use crate::base::facts::EventId;
 use crate::base::nodes::{NodeSlot, Process, Status};
 use crate::observers::metrics::Value as Metric;
@@ -194,11 +194,8 @@ fn partitions(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> V
     let own = model.moments.agreed.iter().filter(|(of, _)| is_own(**of));
     let one = own.map(|(of, series)| {
         let replicas = model.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
-        // The records of a batch that the cleaner has rewritten get their names only after the event that adds it.
-        let name = |cell: &Cell| model.world.recorder.names().called(*of, &cell.batch);
-        let replicas = replicas.map(|((_, node), own)| {
-            merged(replica(*node, own, event, name), model.storage(*of, *node, &own.log))
-        });
+        let replicas = replicas
+            .map(|((_, node), own)| merged(replica(*node, own, event), model.storage(*of, *node, &own.log)));
         json!({
             "name": of.to_string(),
             "agreed": changes(series, event, agreed),
@@ -209,12 +206,7 @@ fn partitions(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> V
     one.collect()
 }
 
-fn replica(
-    node: NodeId,
-    replica: &Replica,
-    event: impl Fn(EventId) -> u64 + Copy,
-    name: impl Fn(&Cell) -> String,
-) -> Value {
+fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Copy) -> Value {
     let role = |role: ReplicaRole| match role {
         ReplicaRole::Leader => "leader",
         ReplicaRole::Follower => "follower",
@@ -223,9 +215,9 @@ fn replica(
         ReplicaRole::Unknown => "unknown",
     };
     let cell = |cell: &Cell| {
-        let Cell { from, until, batch, .. } = cell;
+        let Cell { from, until, batch, name } = cell;
         let (base, last, epoch) = (batch.base_offset.0, batch.last_offset.0, batch.epoch.0);
-        json!([event(*from), until.map(event), base, last, epoch, name(cell)])
+        json!([event(*from), until.map(event), base, last, epoch, name])
     };
     json!({
         "node": node.0,
@@ -240,7 +232,7 @@ fn replica(
     })
 }
 
-fn line(story_line: &Told, event: impl Fn(EventId) -> u64) -> Value {
+fn line(story_line: &StoryLine, event: impl Fn(EventId) -> u64) -> Value {
     let mut line = json!({
         "event": event(story_line.event),
         "time": time(story_line.at),

@@ -4,8 +4,8 @@
 use super::RecordFate;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Ledger, Outcome, Send};
+use crate::observers::checkers::memory::cleanup::{CleanupHistory, Removal, RemovalCause};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
-use crate::observers::checkers::memory::log_life::{LogLife, Removal, RemovalCause};
 use crate::observers::checkers::memory::transactions::End;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
@@ -86,7 +86,7 @@ impl fmt::Display for Removed {
 /// One partition at the end of the run.
 pub(super) struct Ending<'a> {
     pub committed_log: &'a CommittedLog,
-    pub cleanup: &'a LogLife,
+    pub cleanup: &'a CleanupHistory,
     pub ledger: &'a Ledger,
     pub nodes: &'a Nodes,
 }

@@ -2,8 +2,8 @@
 
 use crate::base::record_name;
 use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
-use crate::observers::checkers::memory::log_life::LogLife;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// is not short text, if the tombstone's offset is unknown, or if retention has deleted the tombstone.
 pub(super) fn name(
     committed_log: &CommittedLog,
-    cleanup: Option<&LogLife>,
+    cleanup: Option<&CleanupHistory>,
     send: &Send,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
 ) -> Option<Arc<str>> {

@@ -7,8 +7,8 @@
 use super::RecordFate;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Ledger, Send};
+use crate::observers::checkers::memory::cleanup::{CleanupHistory, Removal};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
-use crate::observers::checkers::memory::log_life::{LogLife, Removal};
 use kafka::ids::Offset;
 use std::collections::VecDeque;
 
@@ -33,7 +33,7 @@ impl Unmatched {
     /// `acks=0` are matched by CRC, so there are unmatched records only if a leader rewrites batches.
     pub fn of(
         committed_log: &CommittedLog,
-        cleanup: Option<&LogLife>,
+        cleanup: Option<&CleanupHistory>,
         ledger: &Ledger,
         nodes: &Nodes,
     ) -> Unmatched {

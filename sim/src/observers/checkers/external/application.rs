@@ -2,10 +2,10 @@
 //! processed with the logs, and with the offsets that consumer groups have committed.
 
 use super::record_id::{Ids, RecordId};
-use crate::observers::checkers::audit::{Audit, Fate};
+use crate::observers::checkers::audit::{Audit, RecordFate};
 use crate::observers::checkers::ledger::Outcome;
-use crate::observers::checkers::memory::history::CommittedLog;
-use crate::observers::checkers::memory::log_life::LogLife;
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::transactions::{Decided, decided};
 use crate::observers::checkers::properties::at_least_once;
 use crate::observers::checkers::{Checks, Context};
@@ -299,7 +299,11 @@ impl Checks {
             !is_internal(committed_log.partition.topic.name())
                 && (committed_log.deleted > Offset::ZERO
                     || committed_log.is_made_anew
-                    || self.history.lives.get(committed_log.partition).is_some_and(LogLife::is_compacted))
+                    || self
+                        .history
+                        .cleanups
+                        .get(committed_log.partition)
+                        .is_some_and(CleanupHistory::is_compacted))
         };
         let knows_all_ids = !application.has_forgotten
             && (self.external.counts.unacknowledged == 0 || !self.history.committed_logs().any(has_deleted));
@@ -347,19 +351,26 @@ impl Checks {
                 None => ids.iter().flatten().for_each(|id| records.add_elsewhere(id.clone(), None)),
             }
         }
-        for (record, send) in audit.records.each().zip(self.ledger.sends()) {
+        for (record, send) in audit.records.all().zip(self.ledger.sends()) {
             let (Some(ids), Outcome::Acked(_, Some(first))) = (application.ids.get(&send.id), &send.outcome)
             else {
                 continue;
             };
-            let is_compacted = self.history.lives.get(send.partition).is_some_and(LogLife::is_compacted);
+            let is_compacted =
+                self.history.cleanups.get(send.partition).is_some_and(CleanupHistory::is_compacted);
             let is_committed = self.ledger.transactions.of(send.id).is_none_or(|of| of.is_committed());
             for (id, offset) in with_offsets(ids, *first) {
                 let (place, topic) = ((send.partition, offset), send.partition.topic);
                 match &record.fate {
-                    Fate::Lost { how, .. } => records.lost.entry(id).or_default().push((place, how.clone())),
-                    Fate::Aborted | Fate::Torn(_) => _ = records.aborted.insert(id, place),
-                    Fate::Deleted(_) if is_committed && !is_compacted => records.add_readable(id, place),
+                    RecordFate::Lost { how, .. } => {
+                        records.lost.entry(id).or_default().push((place, how.clone()))
+                    }
+                    RecordFate::Aborted | RecordFate::Torn(_) => _ = records.aborted.insert(id, place),
+                    RecordFate::Deleted(_) | RecordFate::Expired(_) | RecordFate::Compacted(_)
+                        if is_committed && !is_compacted =>
+                    {
+                        records.add_readable(id, place)
+                    }
                     _ if records.has_in(&id, topic) || records.aborted.get(&id) == Some(&place) => {}
                     _ => records.add_elsewhere(id, Some(topic)),
                 }

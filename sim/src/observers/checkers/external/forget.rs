@@ -3,8 +3,8 @@
 
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::history::History;
-use crate::observers::checkers::memory::log_life::LogLife;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +39,7 @@ impl Checks {
         let start = |partition| starts.get(&partition).copied().unwrap_or(Offset::ZERO);
         let gone = ledger.forget_external(now, |send| is_deleted(send, start(send.partition), history));
         for send in &gone {
-            let is_compacted = history.lives.get(send.partition).is_some_and(LogLife::is_compacted);
+            let is_compacted = history.cleanups.get(send.partition).is_some_and(CleanupHistory::is_compacted);
             let is_committed = ledger.transactions.of(send.id).is_none_or(|of| of.is_committed());
             let place = match send.outcome {
                 Outcome::Acked(_, Some(offset)) if is_committed && !is_compacted && !send.is_deleted => {
@@ -64,8 +64,8 @@ impl Checks {
         for (&partition, &start) in &starts {
             let reads = &mut history.committed_log_mut(partition).reads;
             reads.drop_front(reads.partition_point(|read| read.last_offset < start));
-            if history.lives.get(partition).is_some() {
-                history.lives.get_mut(partition).forget_expired_below(start, &lost);
+            if history.cleanups.get(partition).is_some() {
+                history.cleanups.get_mut(partition).forget_expired_below(start, &lost);
             }
         }
     }
@@ -77,7 +77,7 @@ fn is_deleted(send: &Send, start: Offset, history: &History) -> bool {
     match (send.batch, &send.outcome) {
         _ if send.is_deleted => true,
         (Some(batch), _) if batch.last_offset < start => {
-            history.lives.get(send.partition).is_some_and(|life| life.expiry_of(&batch).is_some())
+            history.cleanups.get(send.partition).is_some_and(|cleanup| cleanup.expiry_of(&batch).is_some())
                 || history
                     .get(send.partition)
                     .is_some_and(|committed_log| batch.last_offset < committed_log.ordered)

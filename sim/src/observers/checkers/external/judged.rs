@@ -3,8 +3,8 @@
 
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::audit::Audit;
-use crate::observers::checkers::memory::history::Seen;
-use crate::observers::checkers::memory::log_life::LogLife;
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
+use crate::observers::checkers::memory::committed_log::Seen;
 use crate::observers::checkers::{Checks, PROPERTIES, PropertyInfo, PropertyKind};
 use kafka::ids::Offset;
 
@@ -120,8 +120,8 @@ impl Checks {
         let any_replica = |is_it: fn(&Seen) -> bool| {
             history.committed_logs().flat_map(|committed_log| &committed_log.replicas).any(is_it)
         };
-        let any_log = |is_it: fn(&LogLife) -> bool| {
-            history.partitions().filter_map(|of| history.lives.get(of)).any(is_it)
+        let any_log = |is_it: fn(&CleanupHistory) -> bool| {
+            history.partitions().filter_map(|of| history.cleanups.get(of)).any(is_it)
         };
         match property {
             "one-quorum-leader"
@@ -132,12 +132,14 @@ impl Checks {
             "own-orders" | "stopped-in-turn" if !nodes.has_zookeeper() => {
                 (false, "the cluster has no ZooKeeper")
             }
-            "retention-allows" => (any_log(|life| !life.expired.is_empty()), "retention deleted no records"),
+            "retention-allows" => {
+                (any_log(|cleanup| !cleanup.expired.is_empty()), "retention deleted no records")
+            }
             "compaction-keeps-latest" => {
-                (any_log(|life| life.was_compaction_checked), "compaction removed no records")
+                (any_log(|cleanup| cleanup.was_compaction_checked), "compaction removed no records")
             }
             "compacted-replicas-agree" => {
-                (any_log(|life| life.were_replicas_compared), "no compacted replicas were compared")
+                (any_log(|cleanup| cleanup.were_replicas_compared), "no compacted replicas were compared")
             }
             "start-as-ordered" | "log-start-arrives" => {
                 (any_replica(|seen| seen.start > Offset::ZERO), "no log start offset has advanced")

@@ -3,7 +3,7 @@
 use super::{Answer, unambiguous};
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::deletion::is_of_deleted_topic;
-use crate::observers::checkers::memory::log_life::LogLife;
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::properties::at_least_once::Done;
 use crate::observers::checkers::properties::{
     committed_read, consistent_read, end_offset_monotone, offset_unique, read_below_high_watermark,
@@ -82,10 +82,10 @@ impl Checks {
         }
         let mut batches = fetched.records.clone();
         as_in_the_log(&mut batches);
-        let life = self.history.lives.get(partition).filter(|life| life.is_compacted());
-        let is_compacted = life.is_some();
-        if let Some(life) = life {
-            batches.iter_mut().for_each(|batch| life.restore_identity(batch));
+        let cleanup = self.history.cleanups.get(partition).filter(|cleanup| cleanup.is_compacted());
+        let is_compacted = cleanup.is_some();
+        if let Some(cleanup) = cleanup {
+            batches.iter_mut().for_each(|batch| cleanup.restore_identity(batch));
         }
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return };
         let (from, position) = (first.header.base_offset, last.header.next_offset());
@@ -204,7 +204,7 @@ impl Checks {
     pub(crate) fn skipped_by_external_groups(&self) -> Vec<Skipped> {
         let mut all = Vec::new();
         for (&partition, fetched) in &self.external.reads.fetched {
-            let is_compacted = self.history.lives.get(partition).is_some_and(LogLife::is_compacted);
+            let is_compacted = self.history.cleanups.get(partition).is_some_and(CleanupHistory::is_compacted);
             let Some(committed_log) = self.history.get(partition).filter(|_| !is_compacted) else { continue };
             for group in &self.external.groups {
                 let Some(committed) = self.committed_offset(group, partition) else { continue };

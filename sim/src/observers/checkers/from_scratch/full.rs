@@ -28,8 +28,8 @@ use super::full_quorum::Quorum;
 use super::full_states::States;
 use crate::base::facts::Observed;
 use crate::base::nodes::{Nodes, Status};
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, Seen};
-use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::properties::{
     bounds, candidate_completeness, epoch_monotone, high_watermark_monotone, leader_completeness,
     log_matching, min_isr_high_watermark, one_leader_per_epoch, prefix_per_epoch, quorum_superset,
@@ -113,7 +113,7 @@ impl Full {
         self.client_results.find_uncommitted(observed, checks, nodes);
         for partition in partitions {
             let Some(committed_log) = checks.history.get(partition) else { continue };
-            assert_matches_cluster(committed_log, checks.history.lives.get(partition), nodes);
+            assert_matches_cluster(committed_log, checks.history.cleanups.get(partition), nodes);
             let mut broken = Broken::new();
             self.steps(committed_log, nodes, &mut broken);
             broken_now(committed_log, checks, nodes, &mut broken);
@@ -276,7 +276,7 @@ fn describe(committed_log: &CommittedLog) -> String {
 }
 
 /// Panics unless the checkers' copy of a partition's state equals the actual state in the simulated cluster.
-fn assert_matches_cluster(committed_log: &CommittedLog, cleanup: Option<&LogLife>, nodes: &Nodes) {
+fn assert_matches_cluster(committed_log: &CommittedLog, cleanup: Option<&CleanupHistory>, nodes: &Nodes) {
     let partition = committed_log.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
     if let (Some(state), Some(seen)) = (state, &committed_log.state) {

@@ -11,8 +11,8 @@ use crate::base::record_name::RecordName;
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::deletion::partition_of;
 use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
-use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::properties::{
     acked_durable, committed_read, consistent_read, definite_error, end_offset_monotone, no_silent_gap,
     offset_unique, producer_order, read_below_high_watermark, reset_for_cause, start_is_told,
@@ -223,7 +223,8 @@ impl ClientResults {
                 let leads =
                     view.role == Role::Leader || committed_log.appenders.iter().any(|(_, by)| *by == node);
                 let holds = |batch: &BatchInfo| (batch.base_offset, batch.epoch, batch.crc) == *last;
-                let is_compacted = checks.history.lives.get(*partition).is_some_and(LogLife::is_compacted);
+                let is_compacted =
+                    checks.history.cleanups.get(*partition).is_some_and(CleanupHistory::is_compacted);
                 let logical = committed_log
                     .replica(node)
                     .filter(|_| is_compacted)
@@ -256,7 +257,7 @@ impl ClientResults {
             given.start = given.start.min(*from);
         }
         let first_gap = given.position;
-        let cleanup = checks.history.lives.get(*partition);
+        let cleanup = checks.history.cleanups.get(*partition);
         let cleaned = || cleanup.into_iter().flat_map(|cleanup| cleanup.cleaned.keys());
         let covered = |offset: Offset| {
             cleaned().any(|batch| batch.base_offset <= offset && offset <= batch.last_offset)

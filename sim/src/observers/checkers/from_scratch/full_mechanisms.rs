@@ -128,7 +128,7 @@ impl Mechanisms {
         let committed_log =
             checks.history.get(partition).expect("a changed partition is known to the checkers");
         let (start, end, batches) = (view.log.start_offset(), view.log.end_offset(), view.log.batches());
-        let cleanup = checks.history.lives.get(partition);
+        let cleanup = checks.history.cleanups.get(partition);
         let batches: Vec<_> =
             batches.iter().map(|batch| cleanup.map_or(*batch, |cleanup| cleanup.original(batch))).collect();
         let batches = &batches[..];

@@ -3,8 +3,8 @@
 //! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the
 //! deleted topic until it has read the deletion from the metadata log.
 
+use super::cleanup::CleanupHistory;
 use super::committed_log::CommittedLog;
-use super::log_life::LogLife;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
@@ -37,7 +37,7 @@ impl DeletedTopics {
     }
 
     /// Stores the offset and CRC of each batch of a partition whose topic has just been deleted.
-    pub fn add(&mut self, committed_log: &CommittedLog, cleanup: Option<&LogLife>, at: Time) {
+    pub fn add(&mut self, committed_log: &CommittedLog, cleanup: Option<&CleanupHistory>, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(committed_log.partition).or_default());
         let held = committed_log.replicas.iter().flat_map(|seen| seen.batches.iter());
         let held = held.chain(cleanup.into_iter().flat_map(|cleanup| cleanup.originals.keys()));

@@ -4,10 +4,10 @@
 //! and updates the partition's list of committed batches ([`super::committed_log`]). Its cost depends on the size of
 //! the change, not on the size of the log.
 
-pub use super::committed_log::{CommittedLog, Deletion, Drop, Seen, StateChange, StateSeen, find, holding};
+use super::cleanup::CleanupHistory;
+use super::committed_log::{CommittedLog, Deletion, Drop, Seen, StateChange, StateSeen};
 use super::deleted_topics::DeletedTopics;
-use super::log_life::LogLife;
-use super::logical_log::{LogLives, Task};
+use super::logical_log::{CleanupHistories, Task};
 use super::reused_offsets::ReusedOffsets;
 use super::seen::share_log;
 use crate::base::facts::LifeEvent;
@@ -83,7 +83,7 @@ pub struct History {
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::observers::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
-    pub(in crate::observers::checkers) lives: LogLives,
+    pub(in crate::observers::checkers) cleanups: CleanupHistories,
     /// The deleted offsets that later leaders have used again.
     pub(crate) reused: ReusedOffsets,
 }
@@ -125,13 +125,13 @@ impl History {
         )
     }
 
-    /// Returns the observed state of a partition, and its `LogLife` for modification. The `LogLife` lists what
-    /// retention and compaction have removed.
+    /// Returns the observed state of a partition, and its `CleanupHistory` for modification. The `CleanupHistory` lists
+    /// what retention and compaction have removed.
     pub(in crate::observers::checkers) fn with_cleanup_mut(
         &mut self,
         partition: TopicPartition,
-    ) -> Option<(&CommittedLog, &mut LogLife)> {
-        Some((self.committed_logs.get(partition)?, self.lives.get_mut(partition)))
+    ) -> Option<(&CommittedLog, &mut CleanupHistory)> {
+        Some((self.committed_logs.get(partition)?, self.cleanups.get_mut(partition)))
     }
 
     /// Marks a topic, and its existing partitions, as ones that an operator has asked to delete.
@@ -184,7 +184,7 @@ impl History {
         for &partition in &gone {
             let committed_log =
                 self.committed_logs.get_mut(partition).expect("the partition was just listed");
-            self.deleted.add(committed_log, self.lives.remove(partition).as_deref(), nodes.now);
+            self.deleted.add(committed_log, self.cleanups.remove(partition).as_deref(), nodes.now);
             self.reused.remove(partition);
             // Reset the checkers' state of the deleted partition, but keep the offset that DeleteRecords requested.
             // That request has no topic id. If it is still in flight, it will apply to a new topic with the same name.
@@ -509,7 +509,7 @@ impl History {
         let role_changed = restarted || seen.role != view.role || seen.leader_epoch != view.leader_epoch;
         let before = (!restarted).then_some(seen.high_watermark);
         let (start, deleted_before) = (view.log.start_offset(), committed_log.deleted);
-        let (kept, dropped) = self.lives.take_log(committed_log, index, &view, restarted, at);
+        let (kept, dropped) = self.cleanups.take_log(committed_log, index, &view, restarted, at);
         if kept < committed_log.replicas[index].batches.len() {
             share_log(&mut committed_log.replicas, index, kept);
         }
@@ -529,7 +529,7 @@ impl History {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
             // lost.
-            let cleanup = self.lives.get(partition);
+            let cleanup = self.cleanups.get(partition);
             let is_stored =
                 |batch: &BatchInfo| cleanup.is_none_or(|cleanup| cleanup.cleaned.get(batch) != Some(&true));
             // A truncation that a directory failure has interrupted explains only the loss of uncommitted batches.
@@ -557,9 +557,9 @@ impl History {
         }
         if (isr_changed || role_changed)
             && view.role == Role::Leader
-            && self.lives.get(partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
+            && self.cleanups.get(partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
         {
-            self.lives.tasks.push((node, partition, Task::Isr));
+            self.cleanups.tasks.push((node, partition, Task::Isr));
         }
         let cut = restarted || !dropped.is_empty();
         if cut {

@@ -10,8 +10,8 @@
 //! This module does not check whether a removal was correct. That check needs the broker's disk and clock, so the
 //! module queues a [`Task`] for the checkers.
 
+use super::cleanup::{CleanupHistory, Removal, RemovalCause, Stored, first_at};
 use super::committed_log::{CommittedLog, Log, Seen, find, holding};
-use super::log_life::{LogLife, Removal, RemovalCause, Stored, first_at};
 use kafka::broker::view::ReplicaView;
 use kafka::command::Delivery;
 use kafka::coordinator::is_internal;
@@ -45,26 +45,26 @@ pub(in crate::observers::checkers) enum Task {
 
 /// What retention and compaction have done to all partitions.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct LogLives {
-    partitions: PartitionMap<Arc<LogLife>>,
+pub(in crate::observers::checkers) struct CleanupHistories {
+    partitions: PartitionMap<Arc<CleanupHistory>>,
     /// The changes to replicas that the current event has made, and that have not been checked yet.
     pub tasks: Vec<(NodeId, TopicPartition, Task)>,
 }
 
-impl LogLives {
+impl CleanupHistories {
     /// Returns what retention and compaction have done to a partition.
     #[inline]
-    pub fn get(&self, partition: TopicPartition) -> Option<&LogLife> {
+    pub fn get(&self, partition: TopicPartition) -> Option<&CleanupHistory> {
         if self.partitions.is_empty() { None } else { self.partitions.get(partition).map(Arc::as_ref) }
     }
 
     /// Returns what retention and compaction have done to a partition, for modification.
-    pub fn get_mut(&mut self, partition: TopicPartition) -> &mut LogLife {
+    pub fn get_mut(&mut self, partition: TopicPartition) -> &mut CleanupHistory {
         Arc::make_mut(self.partitions.get_or_insert_with(partition, Arc::default))
     }
 
     /// Forgets a partition whose topic was deleted, and returns what was known about it.
-    pub fn remove(&mut self, partition: TopicPartition) -> Option<Arc<LogLife>> {
+    pub fn remove(&mut self, partition: TopicPartition) -> Option<Arc<CleanupHistory>> {
         self.partitions.remove(partition)
     }
 
@@ -105,7 +105,7 @@ impl LogLives {
     ) -> (usize, Vec<BatchInfo>) {
         let (seen, log) = (&mut committed_log.replicas[index], view.log);
         let known = self.get(committed_log.partition);
-        let is_compacted = known.is_some_and(LogLife::is_compacted)
+        let is_compacted = known.is_some_and(CleanupHistory::is_compacted)
             || log.config().cleanup.compact
                 && (log.segment_count() > 1
                     || seen.role != view.role && !is_internal(committed_log.partition.topic.name()));
@@ -218,7 +218,7 @@ fn is_by_retention(before: &Seen, log: &PartitionLog) -> bool {
 
 /// Frees the checkers' data about batches that retention has deleted on all running replicas. Does nothing until enough
 /// of those batches have accumulated.
-fn forget_deleted(committed_log: &mut CommittedLog, cleanup: &mut LogLife) {
+fn forget_deleted(committed_log: &mut CommittedLog, cleanup: &mut CleanupHistory) {
     let lowest_start = |of_running_only: bool| {
         let starts = committed_log
             .replicas
@@ -259,7 +259,12 @@ pub(in crate::observers::checkers) enum Cleaning {
 
 /// Adds a replica's newly stored batches to its logical log (the log as it would be without compaction). Returns the
 /// number of unchanged batches.
-fn append(cleanup: &LogLife, committed_log: &mut CommittedLog, index: usize, stored: &[BatchInfo]) -> usize {
+fn append(
+    cleanup: &CleanupHistory,
+    committed_log: &mut CommittedLog,
+    index: usize,
+    stored: &[BatchInfo],
+) -> usize {
     let mut kept = committed_log.replicas[index].batches.len();
     for original in stored.iter().map(|batch| cleanup.original(batch)) {
         let seen = &committed_log.replicas[index];
@@ -284,7 +289,7 @@ fn append(cleanup: &LogLife, committed_log: &mut CommittedLog, index: usize, sto
 /// DeleteRecords can put the log start offset inside a batch. The same applies if all lower offsets are deleted.
 /// A follower may still store diverged batches there. The caller must remove those that overlap the first batch.
 fn removed_elsewhere(
-    cleanup: &LogLife,
+    cleanup: &CleanupHistory,
     committed_log: &CommittedLog,
     gap: Range<Offset>,
     starts_log: bool,
@@ -333,7 +338,7 @@ fn can_become(original: &BatchInfo, stored: &BatchInfo) -> bool {
 ///
 /// Returns the number of unchanged batches, and the batches that the replica has truncated or lost.
 pub(in crate::observers::checkers) fn rebuild(
-    cleanup: &mut LogLife,
+    cleanup: &mut CleanupHistory,
     committed_log: &mut CommittedLog,
     index: usize,
     stored: &[BatchInfo],
@@ -431,7 +436,7 @@ fn replace(seen: &mut Seen, new: Vec<BatchInfo>, start: Offset) -> (usize, Vec<B
 }
 
 /// Returns, for each record key, the highest offset below `end` at which a record with that key was written.
-fn last_offsets_of_keys(cleanup: &LogLife, end: Offset) -> BTreeMap<&[u8], Offset> {
+fn last_offsets_of_keys(cleanup: &CleanupHistory, end: Offset) -> BTreeMap<&[u8], Offset> {
     let mut last = BTreeMap::new();
     for entry in
         cleanup.contents.values().flat_map(|content| &content.records).filter(|entry| entry.offset < end)
@@ -444,7 +449,7 @@ fn last_offsets_of_keys(cleanup: &LogLife, end: Offset) -> BTreeMap<&[u8], Offse
 }
 
 /// Returns whether compaction could have removed all records of a batch, given as the leader originally appended it.
-fn is_removable(batch: &BatchInfo, cleanup: &LogLife, last_offsets: &BTreeMap<&[u8], Offset>) -> bool {
+fn is_removable(batch: &BatchInfo, cleanup: &CleanupHistory, last_offsets: &BTreeMap<&[u8], Offset>) -> bool {
     let Some(content) = cleanup.contents.get(batch) else { return false };
     batch.is_transactional
         || content.records.iter().all(|entry| {

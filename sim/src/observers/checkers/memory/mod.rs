@@ -2,13 +2,13 @@
 
 pub mod agreements;
 mod allowed_loss;
+pub(in crate::observers::checkers) mod cleanup;
 pub(in crate::observers::checkers) mod clocks;
 pub mod committed_log;
 pub(in crate::observers::checkers) mod contents;
 mod deleted_topics;
 pub(in crate::observers::checkers) mod groups_seen;
 pub mod history;
-pub(in crate::observers::checkers) mod log_life;
 pub(in crate::observers::checkers) mod logical_log;
 mod logs;
 pub(in crate::observers::checkers) mod quorum_seen;

@@ -17,9 +17,9 @@
 //! at different times.
 
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::cleanup::{CleanupHistory, first_at};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, first_disagreement};
 use crate::observers::checkers::memory::contents::{Entry, Held, Marker, key_name};
-use crate::observers::checkers::memory::log_life::{LogLife, first_at};
 use bytes::Bytes;
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) fn exception(committed_log: &CommittedLog) ->
 /// Compares the current leader with each of its in-sync followers. Returns whether any follower was compared.
 pub(in crate::observers::checkers) fn check(
     committed_log: &CommittedLog,
-    cleanup: &LogLife,
+    cleanup: &CleanupHistory,
     open_transaction: OpenTransaction<'_>,
     context: &mut Context<'_>,
 ) -> bool {
@@ -102,7 +102,7 @@ struct Replica<'a> {
 }
 
 impl<'a> Replica<'a> {
-    fn of(seen: &'a Seen, cleanup: &'a LogLife, start: Offset, end: Offset) -> Option<Replica<'a>> {
+    fn of(seen: &'a Seen, cleanup: &'a CleanupHistory, start: Offset, end: Offset) -> Option<Replica<'a>> {
         Some(Replica {
             seen,
             log: cleanup.contents_of(&cleanup.stored.get(&seen.node)?.batches, start, end)?,
@@ -123,7 +123,7 @@ impl<'a> Replica<'a> {
 /// The state needed to compare two replicas of a partition in the offset range `start..end`.
 struct Pair<'a> {
     committed_log: &'a CommittedLog,
-    cleanup: &'a LogLife,
+    cleanup: &'a CleanupHistory,
     start: Offset,
     end: Offset,
     open_transaction: OpenTransaction<'a>,

@@ -13,10 +13,10 @@
 //! committed record has replaced the removed one.
 
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::cleanup::{AtRisk, CleanupHistory, Removal, RemovalCause};
 use crate::observers::checkers::memory::clocks::Clock;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::contents::{Content, Entry, Held, key_name};
-use crate::observers::checkers::memory::log_life::{AtRisk, LogLife, Removal, RemovalCause};
 use bytes::Bytes;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
@@ -66,7 +66,7 @@ pub(in crate::observers::checkers) struct Outcome {
 impl Outcome {
     /// Adds the records that this compaction removed to the partition's compaction history (`cleanup`). The simulator
     /// uses that history later to explain why a record is missing from the log.
-    pub fn store(self, cleanup: &mut LogLife) {
+    pub fn store(self, cleanup: &mut CleanupHistory) {
         for (record, removal) in self.removed {
             cleanup.compacted.entry(record).or_insert(removal);
         }
@@ -82,7 +82,7 @@ impl Outcome {
 pub(in crate::observers::checkers) fn on_cleaning(
     cleaning: &Cleaning<'_>,
     committed_log: &CommittedLog,
-    cleanup: &LogLife,
+    cleanup: &CleanupHistory,
     context: &mut Context<'_>,
 ) -> Option<Outcome> {
     let (seen, stored) =
@@ -128,7 +128,7 @@ pub(in crate::observers::checkers) fn on_cleaning(
 struct Check<'a> {
     cleaning: &'a Cleaning<'a>,
     committed_log: &'a CommittedLog,
-    cleanup: &'a LogLife,
+    cleanup: &'a CleanupHistory,
     after: &'a [Held<'a>],
     /// For each key, the offsets and batches of its records before the compaction. Aborted records are left out.
     occurrences: BTreeMap<&'a Bytes, Vec<(Offset, BatchInfo)>>,
@@ -147,7 +147,7 @@ impl<'a> Check<'a> {
         before: &'a [Held<'a>],
         after: &'a [Held<'a>],
         committed_log: &'a CommittedLog,
-        cleanup: &'a LogLife,
+        cleanup: &'a CleanupHistory,
     ) -> Check<'a> {
         let (mut occurrences, mut first_values) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for held in before {
@@ -331,7 +331,7 @@ fn was_committed(batch: &BatchInfo, committed_log: &CommittedLog) -> bool {
 /// record.
 pub(in crate::observers::checkers) fn on_truncation(
     committed_log: &CommittedLog,
-    cleanup: &mut LogLife,
+    cleanup: &mut CleanupHistory,
     context: &mut Context<'_>,
 ) {
     for risk in std::mem::take(&mut cleanup.at_risk) {

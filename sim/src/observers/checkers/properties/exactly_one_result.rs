@@ -75,7 +75,7 @@ pub(in crate::observers::checkers) fn finish(
                 |committed_log| {
                     has_all_records(committed_log)
                         && history
-                            .lives
+                            .cleanups
                             .get(committed_log.partition)
                             .is_none_or(|cleanup| cleanup.cleaned.is_empty())
                 },

@@ -28,7 +28,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         // Do not report a follower whose log start offset is behind the leader's only because of retention. Each
         // replica applies retention by itself, and the leader may have done so just before the end of the run.
         let by_retention =
-            history.lives.get(partition).is_some_and(|cleanup| cleanup.retained_from >= leader.start);
+            history.cleanups.get(partition).is_some_and(|cleanup| cleanup.retained_from >= leader.start);
         if by_retention || excuse(committed_log, context.nodes).is_some() {
             continue;
         }

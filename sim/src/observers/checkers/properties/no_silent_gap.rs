@@ -24,9 +24,9 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::facts::Handed;
 use crate::base::nodes::{Nodes, Process};
+use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, Read};
 use crate::observers::checkers::memory::history::History;
-use crate::observers::checkers::memory::log_life::LogLife;
 use crate::observers::checkers::memory::logical_log::FORGET_AT_ONCE;
 use crate::observers::checkers::memory::shared_list::SharedList;
 use kafka::command::Delivery;
@@ -158,7 +158,7 @@ impl NoSilentGap {
                     *position,
                     batches,
                     committed_log,
-                    history.lives.get(*partition),
+                    history.cleanups.get(*partition),
                 )) {
                     report(node, *from, gap, skipped.is_some(), committed_log, context);
                 }
@@ -191,7 +191,7 @@ impl Reader {
         position: Offset,
         batches: &[RecordBatch],
         committed_log: &CommittedLog,
-        cleanup: Option<&LogLife>,
+        cleanup: Option<&CleanupHistory>,
     ) -> Option<Offset> {
         if cleanup.is_some() {
             self.forget_below(committed_log.deleted);
@@ -252,7 +252,7 @@ impl Reader {
         from: Offset,
         batches: &[RecordBatch],
         committed_log: &CommittedLog,
-        cleanup: Option<&LogLife>,
+        cleanup: Option<&CleanupHistory>,
     ) -> Option<Offset> {
         let epoch = batches.last()?.header.partition_leader_epoch;
         let now = (committed_log.rewrites, epoch);

@@ -3,8 +3,8 @@
 
 use super::*;
 use crate::observers::checkers::external::{ApplicationAccount, Exchange, Judgement, RecordId};
+use crate::observers::checkers::memory::cleanup::{Removal, RemovalCause};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
-use crate::observers::checkers::memory::log_life::{Removal, RemovalCause};
 use kafka::command::OperatorError;
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, ConnectionId};
@@ -551,7 +551,7 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
     let deleted: Vec<BatchInfo> = wire.log.drain(..2).map(|batch| BatchInfo::of(&batch.header)).collect();
     let removal =
         Removal { at: Time::ZERO, node: NodeId(1), cause: RemovalCause::RetentionTime, was_committed: false };
-    wire.checks.history.lives.get_mut(partition()).on_expired(deleted.iter(), removal);
+    wire.checks.history.cleanups.get_mut(partition()).on_expired(deleted.iter(), removal);
     let committed_log = wire.checks.history.committed_log_mut(partition());
     committed_log.deleted = Offset(3);
     for seen in &mut committed_log.replicas {

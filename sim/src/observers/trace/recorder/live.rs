@@ -7,15 +7,14 @@
 use super::selection::{Leaders, Selected, Similar};
 use super::traffic::Traffic;
 use super::{Known, Origin, Recorder, line};
-use crate::base::facts::EventId;
-use crate::base::facts::{Fact, MessageEvent};
+use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::base::nodes::{ALL_CLIENTS, Nodes, Process};
 use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::{Entry, Line, Voice};
 use crate::observers::trace::kept::{Kept, Source};
 use crate::observers::trace::lanes;
 use crate::observers::trace::layout::{abbreviated, harmless};
-use crate::observers::trace::lines::{Scene, plain};
+use crate::observers::trace::lines::{LineContext, plain};
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::NodeId;
 use kafka::messages::Response;
@@ -126,7 +125,7 @@ impl Recorder {
         }
         let Recorder { live: Some(live), names, news, .. } = self else { return };
         let Known { nodes, ledger } = known;
-        let context = Scene { node, nodes, names, ledger, news, many: true, closest: Zoom::Story };
+        let context = LineContext { node, nodes, names, ledger, news, many: true, closest: Zoom::Story };
         let Some(Selected { wording, similar }) = live.leaders.select(&fact, &context) else { return };
         if !self.has_begun || similar.as_ref().is_some_and(|similar| self.extend_series(similar, origin.at)) {
             return;
@@ -185,8 +184,16 @@ impl Recorder {
         traffic
     }
 
-    fn live_context<'a>(&'a self, node: NodeId, Known { nodes, ledger }: Known<'a>) -> Scene<'a> {
-        Scene { node, nodes, names: &self.names, ledger, news: &self.news, many: true, closest: Zoom::Story }
+    fn live_context<'a>(&'a self, node: NodeId, Known { nodes, ledger }: Known<'a>) -> LineContext<'a> {
+        LineContext {
+            node,
+            nodes,
+            names: &self.names,
+            ledger,
+            news: &self.news,
+            many: true,
+            closest: Zoom::Story,
+        }
     }
 
     /// Returns a line about the messages of real clients.

@@ -4,12 +4,12 @@
 //! Commands get a line only in the story of a scenario, at the highest level of detail.
 
 use super::live::shortened;
-use super::{Fact, Known, MessageEvent, Origin, Recorder, line};
-use crate::base::facts::EventId;
+use super::{Known, Origin, Recorder, line};
+use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::fact::{word, word_command};
 use crate::observers::trace::kept::Kept;
 use crate::observers::trace::layout::offset_range;
-use crate::observers::trace::lines::{Scene, Wording, isr, plain};
+use crate::observers::trace::lines::{LineContext, Wording, isr, plain};
 use crate::observers::trace::{Zoom, group_lines, transaction_lines};
 use kafka::command::NodeCommand;
 use kafka::coordinator::is_internal;
@@ -81,8 +81,12 @@ fn selected(text: String, similar: Similar) -> Option<Selected> {
 }
 
 /// Selects an event with the same text as in a scenario's default timeline. Returns `None` if that timeline omits it.
-fn as_usual(fact: &Fact<'_>, scene: &Scene<'_>, similar: impl FnOnce() -> Similar) -> Option<Selected> {
-    let wording = word(fact, scene).filter(|wording| wording.zoom == Zoom::Story)?;
+fn as_usual(
+    fact: &Fact<'_>,
+    context: &LineContext<'_>,
+    similar: impl FnOnce() -> Similar,
+) -> Option<Selected> {
+    let wording = word(fact, context).filter(|wording| wording.zoom == Zoom::Story)?;
     Some(Selected { wording, similar: Some(similar()) })
 }
 
@@ -106,47 +110,50 @@ impl Recorder {
         }
         self.aside = None;
         let (many, closest) = (self.lanes.many(before, nodes), self.closest);
-        let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
-        let Some(wording) = word_command(command, &scene) else { return };
+        let context =
+            LineContext { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
+        let Some(wording) = word_command(command, &context) else { return };
         let lanes = self.lanes.draw(before, nodes);
-        let line = line(Origin { at, event, cause }, Kept::of_command(command), wording, lanes, &scene);
+        let line = line(Origin { at, event, cause }, Kept::of_command(command), wording, lanes, &context);
         self.add(line, None);
     }
 }
 
 impl Leaders {
     /// Returns the line of an event, or `None` if the event gets no line.
-    pub fn select(&mut self, fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Selected> {
-        let node = scene.nodes.name(scene.node);
+    pub fn select(&mut self, fact: &Fact<'_>, context: &LineContext<'_>) -> Option<Selected> {
+        let node = context.nodes.name(context.node);
         match *fact {
-            Fact::Note(note) => self.of_note(note, scene),
-            Fact::Life(..) => Some(Selected { wording: word(fact, scene)?, similar: None }),
-            Fact::Request { to, request, event, .. } => message((request.api(), "request"), to, event, scene),
-            Fact::Response { to, response, event } => {
-                message((response.api()?, "response"), to, event, scene)
+            Fact::Note(note) => self.of_note(note, context),
+            Fact::Life(..) => Some(Selected { wording: word(fact, context)?, similar: None }),
+            Fact::Request { to, request, event, .. } => {
+                message((request.api(), "request"), to, event, context)
             }
-            Fact::Delivery(delivery) => as_usual(fact, scene, || Similar::new(delivery.name(), node, MOST)),
-            Fact::Waits(_) => as_usual(fact, scene, || Similar::new("Waits", node, 1)),
+            Fact::Response { to, response, event } => {
+                message((response.api()?, "response"), to, event, context)
+            }
+            Fact::Delivery(delivery) => as_usual(fact, context, || Similar::new(delivery.name(), node, MOST)),
+            Fact::Waits(_) => as_usual(fact, context, || Similar::new("Waits", node, 1)),
             Fact::Command(_) | Fact::Channel { .. } => None,
         }
     }
 
-    fn of_note(&mut self, note: &Note, scene: &Scene<'_>) -> Option<Selected> {
+    fn of_note(&mut self, note: &Note, context: &LineContext<'_>) -> Option<Selected> {
         let (fact, kind) = (Fact::Note(note), note.name());
         match note {
             Note::Quorum(QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr, .. }) => {
-                self.change(*partition, (*leader, isr), Some(*leader_epoch), scene)
+                self.change(*partition, (*leader, isr), Some(*leader_epoch), context)
             }
             Note::Controller(ControllerNote::LeaderAndIsrWritten {
                 partition, leader, epoch, isr, ..
-            }) => self.change(*partition, (*leader, isr), Some(*epoch), scene),
+            }) => self.change(*partition, (*leader, isr), Some(*epoch), context),
             // With ZooKeeper, only the leader reports that it has changed the ISR.
             Note::Replica(
                 partition,
                 ReplicaNote::IsrShrunk { to, .. } | ReplicaNote::IsrExpanded { to, .. },
             ) => {
-                let (leader, _) = self.0.get(partition).filter(|_| scene.nodes.has_zookeeper())?;
-                self.change(*partition, (*leader, to), None, scene)
+                let (leader, _) = self.0.get(partition).filter(|_| context.nodes.has_zookeeper())?;
+                self.change(*partition, (*leader, to), None, context)
             }
             Note::Quorum(QuorumNote::TopicDeleted { topic }) => self.delete(topic.name()),
             Note::ZooKeeper(ZooKeeperNote::Deleted { path, .. }) => {
@@ -158,12 +165,12 @@ impl Leaders {
                 selected(truncation(*partition, first, *from, *to), similar)
             }
             Note::Replica(partition, of_replica) if is_noticeable(of_replica) => {
-                as_usual(&fact, scene, || Similar::of_topic(kind, *partition, 3))
+                as_usual(&fact, context, || Similar::of_topic(kind, *partition, 3))
             }
             Note::Group(_, GroupNote::OffsetsPartitionRead { .. } | GroupNote::Unloaded) => None,
             Note::Group(group, of_group) => {
                 let group = shortened(group, LONGEST_NAME);
-                let (zoom, text) = group_lines::note(&group, of_group, scene);
+                let (zoom, text) = group_lines::note(&group, of_group, context);
                 let subject = if matches!(of_group, GroupNote::Loaded { .. }) { "" } else { &group };
                 selected(text, Similar::new(kind, subject, MOST)).filter(|_| zoom == Zoom::Story)
             }
@@ -190,7 +197,7 @@ impl Leaders {
             )
             | Note::ZooKeeper(ZooKeeperNote::WatchFired { .. } | ZooKeeperNote::Refused { .. })
             | Note::Replica(..) => None,
-            _ => as_usual(&fact, scene, || Similar::new(kind, scene.nodes.name(scene.node), 2)),
+            _ => as_usual(&fact, context, || Similar::new(kind, context.nodes.name(context.node), 2)),
         }
     }
 
@@ -201,7 +208,7 @@ impl Leaders {
         partition: TopicPartition,
         (leader, members): (BrokerId, &[BrokerId]),
         epoch: Option<LeaderEpoch>,
-        scene: &Scene<'_>,
+        context: &LineContext<'_>,
     ) -> Option<Selected> {
         let of_topic = |kind, most| Similar::of_topic(kind, partition, most);
         let (text, similar) = match self.0.insert(partition, (leader, members.to_vec())) {
@@ -219,7 +226,7 @@ impl Leaders {
                     old_members.len() == members.len() && members.iter().all(|id| old_members.contains(id));
                 let isr =
                     if is_same { format!("ISR {new_isr}") } else { format!("ISR {old_isr} → {new_isr}") };
-                let name = |id| if id == BrokerId::NONE { "NONE".to_owned() } else { scene.broker(id) };
+                let name = |id| if id == BrokerId::NONE { "NONE".to_owned() } else { context.broker(id) };
                 let epoch = epoch.map_or(String::new(), |epoch| format!(", epoch {epoch}"));
                 let election =
                     format!("{partition}: leader {} → {}{epoch}, {isr}", name(old_leader), name(leader));
@@ -301,14 +308,14 @@ fn message(
     (api, side): (ApiKey, &str),
     to: NodeId,
     event: MessageEvent,
-    scene: &Scene<'_>,
+    context: &LineContext<'_>,
 ) -> Option<Selected> {
-    let nodes = scene.nodes;
+    let nodes = context.nodes;
     let fate = match event {
         MessageEvent::Held => "HELD",
-        MessageEvent::Lost if nodes.is_external(to) || nodes.is_external(scene.node) => "LOST",
+        MessageEvent::Lost if nodes.is_external(to) || nodes.is_external(context.node) => "LOST",
         _ => return None,
     };
-    let (api, from, to) = (api.name_in(scene.era()), nodes.name(scene.node), nodes.name(to));
+    let (api, from, to) = (api.name_in(context.era()), nodes.name(context.node), nodes.name(to));
     selected(format!("the {api} {side} from {from} to {to} is {fate}"), Similar::new(fate, api, 2))
 }

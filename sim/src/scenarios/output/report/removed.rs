@@ -84,8 +84,8 @@ pub(super) fn not_judged_lines(all: &[NotJudged]) -> Vec<String> {
 /// that consumers missed because of the removal.
 pub(super) fn add_json(audit: &Audit, object: &mut Value) {
     let (mut counts, mut named) = (BTreeMap::<&str, u64>::new(), Vec::new());
-    for (record, removed) in audit.records.with_removals() {
-        let Some(removed) = removed else { continue };
+    for record in audit.records.all() {
+        let Some(removed) = &record.removed else { continue };
         *counts.entry(removed.cause_name()).or_default() += removed.records;
         if record.is_named {
             named.push(json!({

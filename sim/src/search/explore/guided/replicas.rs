@@ -4,7 +4,7 @@
 //! share their states.
 
 use crate::base::nodes::Status;
-use crate::observers::checkers::memory::history::{CommittedLog, Seen, find};
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::simulation::World;
 use kafka::broker::view::Role;
 use kafka::log::partition_log::BatchInfo;

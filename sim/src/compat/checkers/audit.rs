@@ -1,6 +1,10 @@
-//! The released view of the audit. Its `Fate` has one variant for DeleteRecords, retention and compaction.
+//! The released module `trial::checkers::audit`. Its `Fate` does not distinguish the causes of a deletion.
 
-use super::{Audit, AuditedRecord, RecordFate, Records, Removed, SendResult as Told};
+pub use crate::observers::checkers::audit::{
+    Audit, DeletedUnread, MissedTombstone, NeverSent, Records, RemovalCause, Removed, SendResult as Told,
+};
+
+use crate::observers::checkers::audit::{AuditedRecord, RecordFate};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;

@@ -9,9 +9,9 @@
 //! - `-` is a batch that is not stored.
 
 use super::*;
+use crate::observers::checkers::memory::cleanup::{CleanupHistory, Stored};
 use crate::observers::checkers::memory::clocks::Clock;
 use crate::observers::checkers::memory::contents::Content;
-use crate::observers::checkers::memory::log_life::{LogLife, Stored};
 use crate::observers::checkers::memory::logical_log::{self, rebuild};
 use crate::observers::checkers::properties::compaction_keeps_latest::Cleaning;
 use kafka::config::TopicConfig;
@@ -44,14 +44,14 @@ fn batch_at(offset: usize, cell: &str) -> Option<RecordBatch> {
 /// A test fixture: three in-sync replicas of a compacted partition.
 struct Compacted {
     small: Small,
-    cleanup: LogLife,
+    cleanup: CleanupHistory,
 }
 
 impl Compacted {
     /// Creates three replicas that each have the log that `text` describes. All records of that log are committed.
     fn new(text: &str) -> Compacted {
         let end = text.split_whitespace().count() as i64;
-        let mut all = Compacted { small: Small::new([""; 3], 0, end), cleanup: LogLife::default() };
+        let mut all = Compacted { small: Small::new([""; 3], 0, end), cleanup: CleanupHistory::default() };
         let batches = all.read(text);
         let committed =
             batches.iter().map(|&batch| Committed { batch, at: Time(1), by: NodeId(1), minimum: 1 });

@@ -4,7 +4,7 @@
 //! run. This module tracks how the *stored* logs on the disks differ from the logical logs. An *original* batch is a
 //! batch as its leader appended it, before any compaction.
 //!
-//! A partition has a [`LogLife`] only if it is compacted, or after retention has deleted some of its records.
+//! A partition has a [`CleanupHistory`] only if it is compacted, or after retention has deleted some of its records.
 
 use super::committed_log::{Log, Seen};
 use super::contents::{Content, Held, with_markers};
@@ -63,7 +63,7 @@ pub(in crate::observers::checkers) struct Expired {
     pub crc: u32,
     /// The number of offsets in the batch.
     pub records: u32,
-    /// Identifies when and where retention first deleted this batch, as an index into `LogLife::deletions`.
+    /// Identifies when and where retention first deleted this batch, as an index into `CleanupHistory::deletions`.
     deletion: u32,
 }
 
@@ -96,7 +96,7 @@ pub(in crate::observers::checkers) struct AtRisk {
 
 /// What retention and compaction have done to one partition.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct LogLife {
+pub(in crate::observers::checkers) struct CleanupHistory {
     /// The highest log start offset that retention has set on any replica.
     pub retained_from: Offset,
     /// The time, broker and cause of each deletion by retention, oldest first. A deletion is listed only if it includes
@@ -144,7 +144,7 @@ pub(in crate::observers::checkers) fn first_at(base_offset: Offset) -> BatchInfo
     }
 }
 
-impl LogLife {
+impl CleanupHistory {
     /// Returns whether the partition is or was compacted.
     pub fn is_compacted(&self) -> bool {
         !self.stored.is_empty()
