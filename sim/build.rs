@@ -1,4 +1,5 @@
-//! Embeds the built-in files, such as scenarios, for `src/scenarios/builtin.rs`, and computes a hash of the source code.
+//! Embeds the built-in files, such as scenarios, for `src/scenarios/builtin.rs`, and computes a hash of the source
+//! code.
 
 #[path = "src/scenarios/builtin/listing.rs"]
 mod listing;

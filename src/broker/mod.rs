@@ -34,12 +34,8 @@ mod transactions;
 mod txn_markers;
 mod verification;
 
-// These re-exports keep short public paths such as `broker::fetch` valid. Code in this crate uses the paths at which
-// the modules are defined.
-#[doc(no_inline)]
-pub use control::{alter_partition_queue, metadata_cache, zookeeper::*};
-#[doc(no_inline)]
-pub use {follower::*, replica::*};
+pub use crate::compat::broker_paths::*;
+pub use control::zookeeper::{CarriedOut, Control};
 
 pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::QuotaReplay;

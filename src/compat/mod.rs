@@ -4,6 +4,7 @@
 //! Only this module may store a new value inside an old variant or field. Other modules re-export its items under their
 //! released paths, and convert a released value where it enters the crate.
 
+pub(crate) mod broker_paths;
 pub(crate) mod commands;
 mod errors;
 mod messages;

@@ -3,7 +3,7 @@
 use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
 use kafka::broker::Broker;
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;

@@ -345,7 +345,7 @@ impl Session<'_> {
             let shrunk = shrink(order, &Processors);
             meter.finish();
             let shrunk = shrunk.ok()?;
-            let causes = shrunk.reason.cure().map(FixingChanges::causes).unwrap_or_default();
+            let causes = shrunk.reason.fix().map(FixingChanges::causes).unwrap_or_default();
             let same = causes.iter().any(|cause| flaw.is(cause));
             let before = executed_steps(&failing.scenario) as u64;
             let steps = executed_steps(&shrunk.scenario) as u64;

@@ -13,7 +13,7 @@ use crate::scenarios::run::RunResult;
 use crate::search::jobs::Watch;
 use crate::search::why::case::Case;
 use crate::search::why::failure::Failure;
-use crate::search::why::report::{supported_data, supported_text, told_data, told_lines};
+use crate::search::why::report::{event_data, event_lines, supported_data, supported_text};
 use crate::serve::session::failure::SessionFailure;
 use crate::serve::session::file::{Ending, Recorded, SessionFile, is_session};
 use crate::serve::session::journal::{Journal, Observer};
@@ -223,7 +223,7 @@ impl Session {
         if arguments.format == Format::Json {
             let data = json!({
                 "failure": failure.name(), "era": result.era.to_string(), "seed": result.seed,
-                "slice": events.iter().map(told_data).collect::<Vec<_>>(),
+                "slice": events.iter().map(event_data).collect::<Vec<_>>(),
                 "scenario": lifted.as_ref().ok().map(|(why, support)| supported_data(why, support.as_ref())),
                 "no_scenario": lifted.as_ref().err(),
             });
@@ -235,7 +235,7 @@ impl Session {
             result.era, result.seed
         ));
         out.line("\nWhat led to the failure");
-        told_lines(&events).iter().for_each(|line| out.line(line));
+        event_lines(&events).iter().for_each(|line| out.line(line));
         out.line("");
         let limit = "Recorded requests cannot react to a changed cluster, so a replay cannot show what would have \
             prevented the failure.";

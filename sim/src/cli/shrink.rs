@@ -45,10 +45,10 @@ pub fn shrink_case(
     let place = arguments.output.as_deref().map(probe).transpose()?;
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
-    let (mut is_told, to) = (false, &*out);
+    let (mut is_announced, to) = (false, &*out);
     let mut go_on = |progress: &crate::search::shrink::Progress| {
         let stopped = stop.load(Ordering::Relaxed);
-        if stopped && !std::mem::replace(&mut is_told, true) {
+        if stopped && !std::mem::replace(&mut is_announced, true) {
             meter.suspend(|| to.error(STOPPED));
         }
         meter.report_progress(progress) && !stopped

@@ -100,6 +100,12 @@ impl FixingChanges {
     }
 }
 
+impl Reason {
+    pub fn cure(&self) -> Option<&FixingChanges> {
+        self.fix()
+    }
+}
+
 impl Known {
     pub fn without(&self, case: &Case) -> Option<Case> {
         Convert::from_working(self.prevented_in(&case.to_working()))
@@ -170,6 +176,6 @@ impl<'a> Search<'a> {
     }
 
     pub fn cure(&self) -> Option<FixingChanges> {
-        self.working().cure()
+        self.working().fix()
     }
 }

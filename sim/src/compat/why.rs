@@ -58,7 +58,7 @@ pub mod change {
     }
 
     pub fn rungs(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
-        working::rungs(&case.to_working())
+        working::later_releases(&case.to_working())
     }
 
     pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
@@ -153,7 +153,7 @@ pub mod slice {
     use crate::search::why::slice as working;
     use std::collections::BTreeSet;
 
-    pub use crate::search::why::slice::{LONGEST, Part, Slice, Told, led_to};
+    pub use crate::search::why::slice::{LONGEST, Part, Slice, SliceEvent as Told, led_to};
 
     pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result<Slice, Problem> {
         working::slice(&case.to_working(), failure, needed)

@@ -30,7 +30,7 @@ pub use readers::Unread;
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::engine::net::link::Links;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, TopicPartition};

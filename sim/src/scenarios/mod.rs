@@ -8,8 +8,8 @@
 //!    one place.
 //! 4. `check/` rejects the errors that can be found before a run ([`validate`]).
 //! 5. [`run`] builds the simulated cluster, executes the steps, evaluates the conditions and computes the result.
-//! 6. `output/` reports the result of a run. It compares the result with what the file expects ([`compare`]), and prints
-//!    it ([`report`]). It also compares several runs ([`sweep`], [`what_if`], [`deciding_rule`]), and generates
+//! 6. `output/` reports the result of a run. It compares the result with what the file expects ([`compare`]), and
+//!    prints it ([`report`]). It also compares several runs ([`sweep`], [`what_if`], [`deciding_rule`]), and generates
 //!    documentation pages ([`course`], [`mod@reference`]).
 
 pub(crate) mod builtin;

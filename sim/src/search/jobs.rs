@@ -144,12 +144,12 @@ pub fn with_progress<T>(total: u64, done: &AtomicU64, job: impl FnOnce() -> T) -
 
 /// Runs `job` and returns its result. While the job runs, a second thread periodically calls the callback `look`, for
 /// example to take a profiler sample. `every` is the interval between the calls.
-pub fn sampled<T>(every: Duration, look: impl Fn() + Send, job: impl FnOnce() -> T) -> T {
+pub fn sampled<T>(every: Duration, sample: impl Fn() + Send, job: impl FnOnce() -> T) -> T {
     let (done, waiting) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
             while waiting.recv_timeout(every) == Err(mpsc::RecvTimeoutError::Timeout) {
-                look();
+                sample();
             }
         });
         let _done = done;

@@ -19,6 +19,7 @@ const RENAMED: &[(&str, &str)] = &[
     ("Requester", "Asker"),
     ("ResultsFile", "Book"),
     ("SendResult", "Told"),
+    ("SliceEvent", "Told"),
     ("StoryInput", "Telling"),
     ("StoryLine", "Told"),
     ("Timeline", "Moments"),

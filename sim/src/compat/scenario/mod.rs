@@ -3,8 +3,11 @@
 pub mod cluster {
     pub use crate::compat::grammar::Cluster;
     pub use crate::scenarios::cluster::{
-        Brokers, ClientSpec, ControllerKind, Controllers, Disks, JournalWord, LARGEST_BROKER_ID,
-        MOST_BROKERS, MOST_PARTITIONS, Network, OF_APPLICATIONS, TopicSpec, broker_id,
+        Brokers, ClientSpec, ControllerKind, Controllers, Disks, JournalWord, Network, OF_APPLICATIONS,
+        TopicSpec, broker_id,
+    };
+    pub use crate::scenarios::limits::{
+        BROKER_ID as LARGEST_BROKER_ID, BROKERS as MOST_BROKERS, PARTITIONS as MOST_PARTITIONS,
     };
 }
 
@@ -106,7 +109,8 @@ pub mod eras {
     use kafka::era::Era;
 
     pub use crate::scenarios::eras::{
-        Override, apply, between, can_run, ladder, override_rules, own, read, read_override, with_zookeeper,
+        Override, apply, between, can_run, override_rules, own, read, read_override, release_list as ladder,
+        with_zookeeper,
     };
 
     pub fn has_quorum(scenario: &Scenario, era: &Era) -> bool {
@@ -207,11 +211,11 @@ pub mod order {
     use crate::scenarios::order as working;
 
     pub fn settle(scenario: &mut Scenario) {
-        edit(scenario, |scenario| working::settle(scenario));
+        edit(scenario, |scenario| working::normalize(scenario));
     }
 
     pub fn told_first(scenario: &Scenario) -> Option<&str> {
-        let first = working::told_first(&scenario.to_working())?.to_owned();
+        let first = working::default_release(&scenario.to_working())?.to_owned();
         scenario.verdicts.names().find(|name| *name == first)
     }
 }

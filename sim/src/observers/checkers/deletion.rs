@@ -15,7 +15,7 @@ use super::properties::{committed_read, fenced_producer, read_below_high_waterma
 use super::{Checks, Context, Finding};
 use crate::base::facts::Observed;
 use crate::base::nodes::Nodes;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;

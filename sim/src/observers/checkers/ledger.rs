@@ -22,7 +22,7 @@ use super::unanswered::Unanswered;
 use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::{ClientError, Delivery, SendId};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use kafka::log::partition_log::BatchInfo;

@@ -49,7 +49,7 @@ use crate::base::facts::{EventId, Handed, LifeEvent, Observed};
 use crate::base::nodes::{Nodes, Process};
 use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
 use from_scratch::full;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::era::{Era, Release};
 use kafka::group::OFFSETS_TOPIC;

@@ -4,7 +4,7 @@ use super::Context;
 use super::memory::committed_log::CommittedLog;
 use super::memory::history::Change;
 use super::properties::*;
-use kafka::broker::view::ReplicaView;
+use kafka::broker::replica::view::ReplicaView;
 use kafka::ids::Offset;
 
 #[inline]

@@ -27,7 +27,7 @@ use crate::base::nodes::{NodeSlot, Process, Status};
 use crate::base::record_name::RecordName;
 use crate::engine::kernel::entropy::mix;
 use bytes::Bytes;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::{Delivery, ProducerRecord, SendId};
 use kafka::ids::{BrokerId, LeaderEpoch, Topic};
 use kafka::log::batch::{BatchHeader, RecordBatch};

@@ -3,7 +3,7 @@
 use super::Value;
 use super::meter::Meter;
 use kafka::broker::Broker;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::group::metadata::GroupState;
 use kafka::messages::ApiKey;
 use kafka::time::Time;

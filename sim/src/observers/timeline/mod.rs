@@ -23,7 +23,7 @@ use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::metrics::{Metrics, Value};
 use crate::observers::trace::names::Names;
 use kafka::broker::Broker;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::time::Time;

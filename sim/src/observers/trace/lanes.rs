@@ -7,7 +7,7 @@
 use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::note::{BrokerNote, Note, ReplicaNote, ZooKeeperNote};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use super::names::Names;
 use crate::base::nodes::{Nodes, Status};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use std::collections::BTreeMap;

@@ -39,7 +39,7 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
     let whole = EffectContext::of(scenario, names, eras);
     check_subscribe_or_assign(&whole)?;
     check_result_names(&whole)?;
-    match first_idle_step(scenario, names, eras) {
+    match first_step_without_effect(scenario, names, eras) {
         Some(found) if !gets_its_violation(scenario) => Err(found),
         _ => Ok(()),
     }
@@ -47,7 +47,7 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
 
 /// Finds the first step of the scenario that cannot have an effect on the cluster. Skips steps that the scenario file
 /// marks with `allow_no_effect` (older name: `may_miss`).
-pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
+pub fn first_step_without_effect(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
     if may_miss(scenario) {
         return None;
     }

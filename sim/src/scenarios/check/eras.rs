@@ -51,7 +51,7 @@ pub fn read(text: &str) -> Result<Era, Problem> {
     let era = Era::parse(text).map_err(|unknown| {
         let problem = Problem::new(unknown.to_string());
         match unknown.why {
-            WhyUnknown::NoVersion => problem.help(ladder()),
+            WhyUnknown::NoVersion => problem.help(release_list()),
             WhyUnknown::BeforeTheFirst | WhyUnknown::NotOfItsLine(..) => problem,
         }
     })?;
@@ -77,7 +77,7 @@ pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
 }
 
 /// Formats all Kafka releases that Trial can run, with one row for each release line, such as 2.8.
-pub fn ladder() -> String {
+pub fn release_list() -> String {
     let mut lines: Vec<(String, Vec<String>)> = Vec::new();
     for release in can_run() {
         let line = release.line();

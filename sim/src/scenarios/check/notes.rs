@@ -1,4 +1,4 @@
-//! Informational messages (notes) for the author of a scenario. They point out parts of the file that have no effect,
+//! Notes for the author of a scenario. They point out parts of the file that have no effect,
 //! and defaults that Trial has chosen.
 //!
 //! Notes are not errors. They are computed on demand, so that they do not slow down runs of randomly generated

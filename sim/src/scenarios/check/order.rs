@@ -5,8 +5,9 @@
 //! - Topics are sorted by name, with `__consumer_offsets` last. They are created in this order.
 //! - Clients are sorted by kind and number: `producer-1`, `producer-2`, `consumer-1`, `consumer-10`. They start in this
 //!   order.
-//! - Expected results (`verdicts`) are sorted by Kafka release, except that the file's default release ([`told_first`])
-//!   comes first. Trial prints the run of that release, and checks the file's expected events (`sees`) in that run.
+//! - Expected results (`verdicts`) are sorted by Kafka release, except that the file's default release
+//!   ([`default_release`]) comes first. Trial prints the run of that release, and checks the file's expected events
+//!   (`sees`) in that run.
 //! - Reassigned partitions are sorted by topic and number.
 //! - In a variation of the scenario (`what_if`), general settings come first, so that the settings for one node or
 //!   topic override them.
@@ -24,10 +25,10 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 
 /// Sorts the entries of the scenario's JSON objects, so that the file's key order cannot affect a run.
-pub fn settle(scenario: &mut Scenario) {
+pub fn normalize(scenario: &mut Scenario) {
     topics(&mut scenario.cluster.topics);
     clients(&mut scenario.cluster.clients);
-    let told = told_first(scenario).map(str::to_owned);
+    let told = default_release(scenario).map(str::to_owned);
     scenario.verdicts.0.sort_by_cached_key(|(name, _)| (Some(name) != told.as_ref(), Release::parse(name)));
     steps(&mut scenario.steps);
     for change in &mut scenario.what_if {
@@ -41,7 +42,7 @@ pub fn settle(scenario: &mut Scenario) {
 /// The file can name the default release in its `told` key, or else as the first entry of its `trace` key. Otherwise,
 /// the default is the newest release that is expected to violate a correctness property or lose records. If there is
 /// none, the default is the newest release in `verdicts`.
-pub fn told_first(scenario: &Scenario) -> Option<&str> {
+pub fn default_release(scenario: &Scenario) -> Option<&str> {
     let verdicts = &scenario.verdicts.0;
     let named = scenario.told.iter().chain(scenario.trace.iter().flatten()).next();
     let named = named
@@ -53,10 +54,10 @@ pub fn told_first(scenario: &Scenario) -> Option<&str> {
     named.or_else(|| newest(true)).or_else(|| newest(false)).map(|(name, _)| name.as_str())
 }
 
-/// Moves the scenario's default Kafka release ([`told_first`]) to the start of `verdicts`. In memory, the first key of
-/// `verdicts` is the default release, whatever the order of the keys in the file was.
+/// Moves the scenario's default Kafka release ([`default_release`]) to the start of `verdicts`. In memory, the first
+/// key of `verdicts` is the default release, whatever the order of the keys in the file was.
 pub(in crate::scenarios) fn move_default_release_first(scenario: &mut Scenario) {
-    let Some(default) = told_first(scenario).map(Release::parse) else { return };
+    let Some(default) = default_release(scenario).map(Release::parse) else { return };
     scenario.verdicts.0.sort_by_cached_key(|(name, _)| Release::parse(name) != default);
 }
 

@@ -17,11 +17,12 @@ use super::mentions::{broker_at, partition_at, value as produced};
 use super::steps;
 use super::{settings, size, worlds};
 use crate::observers::checkers::PROPERTIES;
-use crate::scenarios::cluster::{Controllers, LARGEST_BROKER_ID, MOST_PARTITIONS, TopicSpec};
+use crate::scenarios::cluster::{Controllers, TopicSpec};
 use crate::scenarios::eras::{self, Override};
 use crate::scenarios::file::{Batches, Scenario, Verdict};
 use crate::scenarios::given::{self, Given};
 use crate::scenarios::limits::CLIENT_NUMBER;
+use crate::scenarios::limits::{BROKER_ID, PARTITIONS};
 use crate::scenarios::names::{ClientKind, Names};
 use crate::scenarios::order;
 use crate::scenarios::parse::Parsed;
@@ -144,7 +145,7 @@ fn validate_for(
     has_real_clients: bool,
 ) -> Result<ValidScenario, Problem> {
     let mut scenario = Arc::unwrap_or_clone(parsed.scenario);
-    order::settle(&mut scenario);
+    order::normalize(&mut scenario);
     let scenario = Arc::new(scenario);
     parsed.scenario = scenario.clone();
     let fail = |found| place(&parsed, found);
@@ -255,8 +256,8 @@ fn node_ids(parsed: &Parsed, names: &Names) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that the number in each client name, such as the 2 in `producer-2`, is not too large. `Names::declared_in` validates
-/// the rest of the name.
+/// Checks that the number in each client name, such as the 2 in `producer-2`, is not too large. `Names::declared_in`
+/// validates the rest of the name.
 fn client_names(scenario: &Scenario) -> Result<(), Found> {
     for name in scenario.cluster.clients.names() {
         let number = name.strip_prefix("producer-").or_else(|| name.strip_prefix("consumer-"));
@@ -492,8 +493,8 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
             }
         }
         let path = path.key("assignment");
-        if assignment.is_empty() || assignment.len() as i32 > MOST_PARTITIONS {
-            let problem = Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions"));
+        if assignment.is_empty() || assignment.len() as i32 > PARTITIONS {
+            let problem = Problem::new(format!("a topic must have 1 to {PARTITIONS} partitions"));
             return Err((path, problem.help("give a list of broker ids for each partition: [[0, 1, 2]]")));
         }
         for (index, replicas) in assignment.iter().enumerate() {
@@ -522,9 +523,9 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         )),
     };
     let partitions = with_defaults.partition_count();
-    if !(1..=MOST_PARTITIONS).contains(&partitions) {
+    if !(1..=PARTITIONS).contains(&partitions) {
         let problem =
-            Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions, not {partitions}"));
+            Problem::new(format!("a topic must have 1 to {PARTITIONS} partitions, not {partitions}"));
         return Err((
             path.key("partitions"),
             explained(problem, spec.partitions.is_some(), "num.partitions"),
@@ -551,7 +552,7 @@ pub fn replica_list(names: &Names, replicas: &[i32], path: &Path) -> Result<(), 
         if !names.all_brokers().any(|broker| broker.id == *id) {
             let ids: Vec<String> = names.brokers.iter().map(|broker| broker.id.to_string()).collect();
             let problem = Problem::new(format!("there is no broker {id}")).help(format!(
-                "expected a broker id (0 to {LARGEST_BROKER_ID}); the broker ids in this cluster are {ids}",
+                "expected a broker id (0 to {BROKER_ID}); the broker ids in this cluster are {ids}",
                 ids = ids.join(", ")
             ));
             return Err((path.index(index), problem));

@@ -1,6 +1,6 @@
 //! Warnings about a scenario file that is valid and can run, but that its author should update.
 
-use super::effects::first_idle_step;
+use super::effects::first_step_without_effect;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::run::ONLY_A_WARNING;
 use crate::scenarios::text::format::migration_note;
@@ -18,19 +18,19 @@ impl ValidScenario {
     pub fn warnings(&self) -> Vec<String> {
         migration_note(&self.parsed)
             .into_iter()
-            .chain(self.idle_step())
+            .chain(self.step_without_effect())
             .chain(self.ignored_rule())
             .chain(self.unmeasured_request_quota())
             .collect()
     }
 
-    fn idle_step(&self) -> Option<String> {
+    fn step_without_effect(&self) -> Option<String> {
         // Do not warn about steps without effect in a scenario that a program generated. Such a scenario is recognised
         // by its empty source text.
         if self.parsed.source.text.is_empty() {
             return None;
         }
-        let (path, mut problem) = first_idle_step(self.scenario(), &self.names, &self.eras)?;
+        let (path, mut problem) = first_step_without_effect(self.scenario(), &self.names, &self.eras)?;
         problem.help = vec![ONLY_A_WARNING.to_owned()];
         Some(format!("warning: {}", self.place((path, problem))))
     }

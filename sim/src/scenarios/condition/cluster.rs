@@ -72,7 +72,7 @@ impl Claim<ControllerIs> for claim::Controller {
     }
 
     fn holds(is: &ControllerIs, watch: &Watch<'_>) -> bool {
-        let (broker, epoch) = watch.look().controller();
+        let (broker, epoch) = watch.observed().controller();
         let Some(broker) = broker else { return false };
         let nodes = &watch.world.nodes;
         let node = nodes.broker_node(broker);
@@ -87,9 +87,9 @@ impl Claim<ControllerIs> for claim::Controller {
     }
 
     fn what_is(_: &ControllerIs, watch: &Watch<'_>) -> Vec<String> {
-        let (look, nodes) = (watch.look(), &watch.world.nodes);
-        let (broker, epoch) = look.controller();
-        let broker = broker.map_or("no node".to_owned(), |broker| look.name(broker));
+        let (observed, nodes) = (watch.observed(), &watch.world.nodes);
+        let (broker, epoch) = observed.controller();
+        let broker = broker.map_or("no node".to_owned(), |broker| observed.name(broker));
         let epoch = epoch.map_or("none".to_owned(), |epoch| epoch.to_string());
         let knows = nodes.brokers().filter(|(_, broker)| broker.controller_epoch().is_some());
         let knows: Vec<&str> = knows.map(|(node, _)| nodes.name(node)).collect();
@@ -159,7 +159,7 @@ impl Claim<QuorumIs> for claim::Quorum {
         let wanted = |voters: &Many<Role>| -> Option<Vec<BrokerId>> {
             voters.0.iter().map(|role| watch.broker(role)).collect()
         };
-        is.leader.as_ref().is_none_or(|role| watch.look().find(role).ok() == Some(node))
+        is.leader.as_ref().is_none_or(|role| watch.observed().find(role).ok() == Some(node))
             && is.epoch.is_none_or(|epoch| raft.election().epoch == LeaderEpoch(epoch))
             && is.voters.as_ref().is_none_or(|voters| {
                 wanted(voters).is_some_and(|wanted| sorted(wanted) == sorted(self::voters(raft)))
@@ -169,7 +169,7 @@ impl Claim<QuorumIs> for claim::Quorum {
     fn what_is(_: &QuorumIs, watch: &Watch<'_>) -> Vec<String> {
         let Some((node, raft)) = leader(watch) else { return vec!["the quorum has no leader".to_owned()] };
         let voters: Vec<String> =
-            self::voters(raft).into_iter().map(|voter| watch.look().name(voter)).collect();
+            self::voters(raft).into_iter().map(|voter| watch.observed().name(voter)).collect();
         let epoch = raft.election().epoch;
         let controller = watch.world.nodes.name(node);
         let voters = voters.join(", ");
@@ -201,7 +201,7 @@ impl Claim<Role> for claim::Fenced {
     }
 
     fn holds(whom: &Role, watch: &Watch<'_>) -> bool {
-        watch.broker(whom).is_some_and(|broker| !watch.look().is_registered(broker))
+        watch.broker(whom).is_some_and(|broker| !watch.observed().is_registered(broker))
     }
 
     fn what_is(broker: &Role, watch: &Watch<'_>) -> Vec<String> {
@@ -220,15 +220,15 @@ impl Claim<SessionIs> for claim::SessionOf {
     }
 
     fn holds(is: &SessionIs, watch: &Watch<'_>) -> bool {
-        let matches = |broker| watch.look().is_registered(broker) == (is.is == Presence::There);
+        let matches = |broker| watch.observed().is_registered(broker) == (is.is == Presence::There);
         watch.broker(&is.node).is_some_and(matches)
     }
 
     fn what_is(is: &SessionIs, watch: &Watch<'_>) -> Vec<String> {
-        let look = watch.look();
-        vec![match look.find(&is.node) {
+        let observed = watch.observed();
+        vec![match observed.find(&is.node) {
             Ok(node) => {
-                let there = look.broker_id(node).is_some_and(|broker| look.is_registered(broker));
+                let there = observed.broker_id(node).is_some_and(|broker| observed.is_registered(broker));
                 let broker = watch.world.nodes.name(node);
                 match there {
                     true => format!("{broker} has a ZooKeeper or KRaft session"),
@@ -254,17 +254,20 @@ impl Claim<Role> for claim::Alive {
     }
 
     fn holds(whom: &Role, watch: &Watch<'_>) -> bool {
-        watch.look().find(whom).is_ok_and(|node| watch.look().runs(node) && !watch.look().hangs(node))
+        watch
+            .observed()
+            .find(whom)
+            .is_ok_and(|node| watch.observed().runs(node) && !watch.observed().hangs(node))
     }
 
     fn what_is(whom: &Role, watch: &Watch<'_>) -> Vec<String> {
-        let look = watch.look();
-        vec![match look.find(whom) {
+        let observed = watch.observed();
+        vec![match observed.find(whom) {
             Ok(node) => {
                 let node_name = watch.world.nodes.name(node);
-                if look.hangs(node) {
+                if observed.hangs(node) {
                     format!("{node_name} hangs during shutdown")
-                } else if look.runs(node) {
+                } else if observed.runs(node) {
                     format!("{node_name} is up")
                 } else {
                     format!("{node_name} is down")

@@ -20,11 +20,11 @@ impl Claim<GroupIs> for claim::Group {
     }
 
     fn holds(is: &GroupIs, watch: &Watch<'_>) -> bool {
-        watch.look().is_group(is)
+        watch.observed().is_group(is)
     }
 
     fn what_is(is: &GroupIs, watch: &Watch<'_>) -> Vec<String> {
-        watch.look().group_in_words(&is.of, watch.era)
+        watch.observed().group_in_words(&is.of, watch.era)
     }
 
     fn say(is: &GroupIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -45,11 +45,11 @@ impl Claim<OwnsIs> for claim::Owns {
     }
 
     fn holds(owns: &OwnsIs, watch: &Watch<'_>) -> bool {
-        watch.look().owns(owns)
+        watch.observed().owns(owns)
     }
 
     fn what_is(owns: &OwnsIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.look().owned_in_words(&owns.by)]
+        vec![watch.observed().owned_in_words(&owns.by)]
     }
 
     fn say(owns: &OwnsIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -64,11 +64,11 @@ impl Claim<CommittedIs> for claim::Committed {
     }
 
     fn holds(is: &CommittedIs, watch: &Watch<'_>) -> bool {
-        watch.look().has_committed(is)
+        watch.observed().has_committed(is)
     }
 
     fn what_is(is: &CommittedIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.look().committed_in_words(&is.group, is.of.0)]
+        vec![watch.observed().committed_in_words(&is.group, is.of.0)]
     }
 
     fn say(is: &CommittedIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -120,9 +120,9 @@ objects!(LagIs);
 impl LagIs {
     /// Returns the lag, if the partition has a leader and the group has committed an offset for it.
     fn actual(&self, watch: &Watch<'_>) -> Option<u64> {
-        let (look, of) = (watch.look(), self.of.0);
-        let leader = look.replica(look.0.nodes.broker_node(look.leader(of)?)?, of)?;
-        Some((leader.high_watermark - look.committed(&self.group, of)?).max(0) as u64)
+        let (observed, of) = (watch.observed(), self.of.0);
+        let leader = observed.replica(observed.0.nodes.broker_node(observed.leader(of)?)?, of)?;
+        Some((leader.high_watermark - observed.committed(&self.group, of)?).max(0) as u64)
     }
 }
 

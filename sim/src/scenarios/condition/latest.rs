@@ -48,7 +48,7 @@ impl Claim<LatestIs> for claim::Latest {
 
     fn holds(latest: &LatestIs, watch: &Watch<'_>) -> bool {
         let Ok(node) = host(latest.at.as_ref(), latest.of, watch) else { return false };
-        let Some(view) = watch.look().replica(node, latest.of.0) else { return false };
+        let Some(view) = watch.observed().replica(node, latest.of.0) else { return false };
         let reading = watch.sends.key_readers.read(watch.world, node, &view, &latest.key);
         let found = reading.latest.and_then(|record| record.value);
         !reading.is_blocked && found.as_deref() == latest.is.as_ref().map(String::as_bytes)
@@ -60,8 +60,8 @@ impl Claim<LatestIs> for claim::Latest {
             Ok(node) => node,
             Err(problem) => return vec![problem.what],
         };
-        let Some(view) = watch.look().replica(node, of.0) else {
-            return vec![watch.look().replica_in_words(node, of.0)];
+        let Some(view) = watch.observed().replica(node, of.0) else {
+            return vec![watch.observed().replica_in_words(node, of.0)];
         };
         let Reading { latest, end, is_blocked } = watch.sends.key_readers.read(watch.world, node, &view, key);
         let found = match latest {

@@ -44,9 +44,9 @@ objects!(OfflineDirIs, ReplicaDirIs);
 
 /// Returns the running broker that the scenario refers to as `broker`, or a message that says why there is none.
 fn running<'a>(broker: &Role, watch: &'a Watch<'_>) -> Result<&'a Broker, String> {
-    let look = watch.look();
-    let node = look.find(broker).map_err(|problem| problem.what)?;
-    look.0.nodes.broker(node).ok_or_else(|| format!("{broker} is not running"))
+    let observed = watch.observed();
+    let node = observed.find(broker).map_err(|problem| problem.what)?;
+    observed.0.nodes.broker(node).ok_or_else(|| format!("{broker} is not running"))
 }
 
 impl Claim<OfflineDirIs> for claim::OfflineDir {

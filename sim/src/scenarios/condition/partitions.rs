@@ -9,7 +9,7 @@ use crate::scenarios::run::watch::Watch;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Many, Partition, Role};
-use kafka::broker::view::Role as ReplicaRole;
+use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition};
 use kafka::metadata::version::MetadataVersion;
 use schemars::JsonSchema;
@@ -76,10 +76,10 @@ pub struct StateIs {
 objects!(LeaderIs, IsrIs, ElrIs, StateIs);
 
 fn partition_in_words(of: TopicPartition, watch: &Watch<'_>) -> Vec<String> {
-    let look = watch.look();
-    let nodes = look.assigned(of).iter().filter_map(|broker| watch.world.nodes.broker_node(*broker));
-    let replicas = nodes.map(|node| look.replica_in_words(node, of));
-    std::iter::once(look.state_in_words(of)).chain(replicas).collect()
+    let observed = watch.observed();
+    let nodes = observed.assigned(of).iter().filter_map(|broker| watch.world.nodes.broker_node(*broker));
+    let replicas = nodes.map(|node| observed.replica_in_words(node, of));
+    std::iter::once(observed.state_in_words(of)).chain(replicas).collect()
 }
 
 /// Returns whether the expected brokers (`wanted`) are exactly the actual brokers (`has`), in any order. An expected
@@ -113,10 +113,11 @@ impl Claim<LeaderIs> for claim::Leader {
     }
 
     fn holds(is: &LeaderIs, watch: &Watch<'_>) -> bool {
-        let look = watch.look();
-        let Some((state, _)) = look.state(is.of.0) else { return false };
+        let observed = watch.observed();
+        let Some((state, _)) = observed.state(is.of.0) else { return false };
         let Some(node) = watch.world.nodes.broker_node(state.leader) else { return false };
-        look.replica(node, is.of.0)
+        observed
+            .replica(node, is.of.0)
             .is_some_and(|view| view.role == ReplicaRole::Leader && view.leader_epoch == state.leader_epoch)
             && is.is.as_ref().is_none_or(|role| watch.broker(role) == Some(state.leader))
             && is.epoch.is_none_or(|wanted| state.leader_epoch == LeaderEpoch(wanted))
@@ -144,11 +145,11 @@ impl Claim<IsrIs> for claim::Isr {
     }
 
     fn holds(is: &IsrIs, watch: &Watch<'_>) -> bool {
-        watch.look().state(is.of.0).is_some_and(|(state, _)| same_brokers(&state.isr, &is.is.0, watch))
+        watch.observed().state(is.of.0).is_some_and(|(state, _)| same_brokers(&state.isr, &is.is.0, watch))
     }
 
     fn what_is(is: &IsrIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.look().state_in_words(is.of.0)]
+        vec![watch.observed().state_in_words(is.of.0)]
     }
 
     fn say(is: &IsrIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -182,10 +183,10 @@ impl Claim<ElrIs> for claim::Elr {
 
     fn what_is(is: &ElrIs, watch: &Watch<'_>) -> Vec<String> {
         let eligible = watch.world.nodes.control_plane().eligible(is.of.0);
-        let names: Vec<String> = eligible.iter().map(|broker| watch.look().name(*broker)).collect();
+        let names: Vec<String> = eligible.iter().map(|broker| watch.observed().name(*broker)).collect();
         let elr =
             format!("ELR of {partition} is {{{brokers}}}", partition = is.of, brokers = names.join(", "));
-        vec![elr, watch.look().state_in_words(is.of.0)]
+        vec![elr, watch.observed().state_in_words(is.of.0)]
     }
 
     fn say(is: &ElrIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -205,7 +206,7 @@ impl Claim<StateIs> for claim::State {
     }
 
     fn holds(is: &StateIs, watch: &Watch<'_>) -> bool {
-        let Some((state, version)) = watch.look().state(is.of.0) else { return false };
+        let Some((state, version)) = watch.observed().state(is.of.0) else { return false };
         is.leader.is_none_or(|wanted| state.leader == BrokerId(wanted))
             && is.leader_epoch.is_none_or(|wanted| state.leader_epoch == LeaderEpoch(wanted))
             && is.controller_epoch.is_none_or(|wanted| state.controller_epoch == ControllerEpoch(wanted))
@@ -217,7 +218,7 @@ impl Claim<StateIs> for claim::State {
     }
 
     fn what_is(is: &StateIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.look().state_in_words(is.of.0)]
+        vec![watch.observed().state_in_words(is.of.0)]
     }
 
     fn say(is: &StateIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {

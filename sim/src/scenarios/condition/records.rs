@@ -4,7 +4,7 @@ use super::{Claim, claim};
 use crate::scenarios::check::mentions::value;
 use crate::scenarios::names::{ClientKind, Names};
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::sends::Told;
+use crate::scenarios::run::sends::SendResult;
 use crate::scenarios::run::watch::Watch;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
@@ -95,7 +95,7 @@ impl Claim<Many<String>> for claim::Acked {
     }
 
     fn holds(many: &Many<String>, watch: &Watch<'_>) -> bool {
-        many.0.iter().all(|value| matches!(watch.told(value), Some(Told::Acked(_))))
+        many.0.iter().all(|value| matches!(watch.result_of(value), Some(SendResult::Acked(_))))
     }
 
     fn what_is(many: &Many<String>, watch: &Watch<'_>) -> Vec<String> {
@@ -113,7 +113,7 @@ impl Claim<Many<String>> for claim::Failed {
     }
 
     fn holds(many: &Many<String>, watch: &Watch<'_>) -> bool {
-        many.0.iter().all(|value| matches!(watch.told(value), Some(Told::Failed(..))))
+        many.0.iter().all(|value| matches!(watch.result_of(value), Some(SendResult::Failed(..))))
     }
 
     fn what_is(many: &Many<String>, watch: &Watch<'_>) -> Vec<String> {

@@ -9,7 +9,7 @@ use crate::scenarios::run::watch::Watch;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Partition, Role, Table};
-use kafka::broker::view::Role as ReplicaRole;
+use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::ids::{LeaderEpoch, Offset};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -124,18 +124,20 @@ impl Claim<ReplicaIs> for claim::Replica {
     }
 
     fn holds(is: &ReplicaIs, watch: &Watch<'_>) -> bool {
-        let look = watch.look();
+        let observed = watch.observed();
         let of = is.of.0;
-        let Ok(node) = look.find(&is.at) else { return false };
+        let Ok(node) = observed.find(&is.at) else { return false };
         let in_isr = || {
-            let broker = look.broker_id(node);
-            look.state(of).is_some_and(|(state, _)| broker.is_some_and(|broker| state.isr.contains(&broker)))
+            let broker = observed.broker_id(node);
+            observed
+                .state(of)
+                .is_some_and(|(state, _)| broker.is_some_and(|broker| state.isr.contains(&broker)))
         };
         if is.in_isr.is_some_and(|wanted| wanted != in_isr()) {
             return false;
         }
         let only_isr = || *is == ReplicaIs { in_isr: is.in_isr, ..ReplicaIs::any(is.at.clone(), is.of) };
-        let Some(view) = look.replica(node, of) else { return only_isr() && is.in_isr.is_some() };
+        let Some(view) = observed.replica(node, of) else { return only_isr() && is.in_isr.is_some() };
         let leads = view.role == ReplicaRole::Leader;
         let follows =
             |role: &Role| watch.broker(role).is_some_and(|leader| view.role == ReplicaRole::Follower(leader));
@@ -157,12 +159,12 @@ impl Claim<ReplicaIs> for claim::Replica {
                 // To save time, read the records only if the log's offset range matches the expected number of records.
                 // Always read a damaged or compacted log, because it may have fewer records than its offsets suggest.
                 let length = view.log.end_offset() - view.log.start_offset();
-                let committed_log = look.0.checks.history.get(of);
+                let committed_log = observed.0.checks.history.get(of);
                 let damaged =
                     committed_log.is_some_and(|committed_log| committed_log.damaged.contains(&node));
                 let has_gaps = view.log.config().cleanup.compact || view.log.replacements() > 0;
                 (damaged || has_gaps || length == wanted.len() as i64)
-                    && same_log(wanted, &look.log(node, of))
+                    && same_log(wanted, &observed.log(node, of))
             })
             && is.epochs.as_ref().is_none_or(|wanted| {
                 let has: Vec<String> = view
@@ -177,16 +179,16 @@ impl Claim<ReplicaIs> for claim::Replica {
     }
 
     fn what_is(is: &ReplicaIs, watch: &Watch<'_>) -> Vec<String> {
-        let (look, of) = (watch.look(), is.of.0);
-        let mut lines = vec![match look.find(&is.at) {
-            Ok(node) => look.replica_in_words(node, of),
+        let (observed, of) = (watch.observed(), is.of.0);
+        let mut lines = vec![match observed.find(&is.at) {
+            Ok(node) => observed.replica_in_words(node, of),
             Err(problem) => problem.what,
         }];
-        if let (Some(_), Ok(node)) = (&is.remembers, look.find(&is.at)) {
-            lines.push(look.remembered_in_words(node, of));
+        if let (Some(_), Ok(node)) = (&is.remembers, observed.find(&is.at)) {
+            lines.push(observed.remembered_in_words(node, of));
         }
         if is.in_isr.is_some() {
-            lines.push(look.state_in_words(of));
+            lines.push(observed.state_in_words(of));
         }
         lines
     }

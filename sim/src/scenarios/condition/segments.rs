@@ -55,7 +55,7 @@ objects!(SegmentsAre);
 /// Returns the node that hosts the replica to check: the broker that `at` refers to, or by default the partition's
 /// leader.
 pub(super) fn host(at: Option<&Role>, of: Partition, watch: &Watch<'_>) -> Result<NodeId, Problem> {
-    watch.look().find(at.unwrap_or(&Role::Leader(of.0)))
+    watch.observed().find(at.unwrap_or(&Role::Leader(of.0)))
 }
 
 /// Checks that the partition and the optional broker named in a scenario condition exist in the cluster.
@@ -133,7 +133,7 @@ impl Claim<SegmentsAre> for claim::Segments {
 
     fn holds(are: &SegmentsAre, watch: &Watch<'_>) -> bool {
         let Ok(node) = host(are.at.as_ref(), are.of, watch) else { return false };
-        let Some(view) = watch.look().replica(node, are.of.0) else { return false };
+        let Some(view) = watch.observed().replica(node, are.of.0) else { return false };
         let bases = || view.log.segments().map(|segment| segment.base.0);
         is_within(view.log.segment_count() as u64, are.counts())
             && is_within(view.log.size(), are.sizes())
@@ -145,8 +145,8 @@ impl Claim<SegmentsAre> for claim::Segments {
             Ok(node) => node,
             Err(problem) => return vec![problem.what],
         };
-        let Some(view) = watch.look().replica(node, are.of.0) else {
-            return vec![watch.look().replica_in_words(node, are.of.0)];
+        let Some(view) = watch.observed().replica(node, are.of.0) else {
+            return vec![watch.observed().replica_in_words(node, are.of.0)];
         };
         vec![format!(
             "the log of {partition} on {broker} has {segments} with {bytes} in total, at the base offsets [{bases}]",

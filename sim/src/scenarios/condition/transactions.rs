@@ -120,9 +120,9 @@ fn thrown(watch: &Watch<'_>, node: NodeId, error: ClientError) -> String {
 }
 
 impl Claim<ToldIs> for claim::Told {
-    fn check(told: &ToldIs, names: &Names, path: &Path) -> Result<(), Found> {
-        transactional(names, &told.by, &path.key("by"))?;
-        let Some(error) = &told.error else { return Ok(()) };
+    fn check(call: &ToldIs, names: &Names, path: &Path) -> Result<(), Found> {
+        transactional(names, &call.by, &path.key("by"))?;
+        let Some(error) = &call.error else { return Ok(()) };
         let known = exceptions::classes();
         if known.contains(error) {
             return Ok(());
@@ -133,19 +133,19 @@ impl Claim<ToldIs> for claim::Told {
         Err((path.key("error"), problem.near_or_list(error, known.iter().map(String::as_str))))
     }
 
-    fn holds(told: &ToldIs, watch: &Watch<'_>) -> bool {
-        let Some(node) = watch.world.nodes.find(&told.by) else { return false };
-        match watch.sends.calls.last(node, told.call.map(CallWord::value)) {
-            Some((_, Some(Ok(())))) => told.error.is_none(),
-            Some((_, Some(Err(error)))) => told.error.as_ref() == Some(&thrown(watch, node, error)),
+    fn holds(call: &ToldIs, watch: &Watch<'_>) -> bool {
+        let Some(node) = watch.world.nodes.find(&call.by) else { return false };
+        match watch.sends.calls.last(node, call.call.map(CallWord::value)) {
+            Some((_, Some(Ok(())))) => call.error.is_none(),
+            Some((_, Some(Err(error)))) => call.error.as_ref() == Some(&thrown(watch, node, error)),
             _ => false,
         }
     }
 
-    fn what_is(told: &ToldIs, watch: &Watch<'_>) -> Vec<String> {
-        let producer = &told.by;
+    fn what_is(call: &ToldIs, watch: &Watch<'_>) -> Vec<String> {
+        let producer = &call.by;
         let last = watch.world.nodes.find(producer).and_then(|node| {
-            let (call, outcome) = watch.sends.calls.last(node, told.call.map(CallWord::value))?;
+            let (call, outcome) = watch.sends.calls.last(node, call.call.map(CallWord::value))?;
             Some((node, call.name(), outcome))
         });
         vec![match last {
@@ -159,13 +159,13 @@ impl Claim<ToldIs> for claim::Told {
         }]
     }
 
-    fn say(told: &ToldIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let transactional_call = match told.call {
+    fn say(call: &ToldIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let transactional_call = match call.call {
             Some(call) => format!("`{method}`", method = call.value().name()),
             None => "the last transactional call".to_owned(),
         };
-        let producer = &told.by;
-        match &told.error {
+        let producer = &call.by;
+        match &call.error {
             None => write!(f, "{transactional_call} of {producer} has succeeded"),
             Some(exception) => write!(f, "{transactional_call} of {producer} has thrown {exception}"),
         }
@@ -188,18 +188,18 @@ impl TransactionStateWord {
 /// Returns the transaction state of a transactional id. The state is read from the leader of the id's
 /// `__transaction_state` partition, from the id's last record below the high watermark.
 fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
-    let look = watch.look();
+    let observed = watch.observed();
     let all = watch.world.nodes.control_plane().partitions();
     let count = all.iter().filter(|of| of.topic.name() == TRANSACTION_STATE_TOPIC).count();
     let of =
         (count > 0).then(|| TopicPartition::new(TRANSACTION_STATE_TOPIC, partition_for(id, count as i32)))?;
-    let node = watch.world.nodes.broker_node(look.leader(of)?)?;
-    let end = look.replica(node, of)?.high_watermark;
+    let node = watch.world.nodes.broker_node(observed.leader(of)?)?;
+    let end = observed.replica(node, of)?.high_watermark;
     let own = |record: &Record| {
         let key = record.key.as_ref().and_then(|key| read_key(key).ok()?);
         key.is_some_and(|key| *key == *id) && record.offset < end
     };
-    let log = look.batches_on_disk(node, of);
+    let log = observed.batches_on_disk(node, of);
     let last = log.iter().rev().find_map(|batch| batch.records().map_while(Result::ok).filter(own).last())?;
     Some(TransactionLogValue::read(&last.value?).ok()?.state)
 }
@@ -240,8 +240,8 @@ impl Claim<TransactionIs> for claim::Transaction {
 
 /// Returns the last stable offset of a partition, or `None` if it has no leader.
 fn last_stable_offset(watch: &Watch<'_>, of: TopicPartition) -> Option<Offset> {
-    let node = watch.world.nodes.broker_node(watch.look().leader(of)?)?;
-    let leader = watch.look().replica(node, of)?;
+    let node = watch.world.nodes.broker_node(watch.observed().leader(of)?)?;
+    let leader = watch.observed().replica(node, of)?;
     Some(leader.log.last_stable_offset(leader.high_watermark))
 }
 
@@ -260,7 +260,7 @@ impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
     fn what_is(is: &LastStableOffsetIs, watch: &Watch<'_>) -> Vec<String> {
         vec![match last_stable_offset(watch, is.of.0) {
             Some(offset) => format!("the last stable offset of {partition} is {offset}", partition = is.of),
-            None => watch.look().state_in_words(is.of.0),
+            None => watch.observed().state_in_words(is.of.0),
         }]
     }
 
@@ -271,8 +271,8 @@ impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
 
 /// Returns the number of open transactions in a partition, or `None` if it has no leader.
 fn open_transactions(watch: &Watch<'_>, of: TopicPartition) -> Option<usize> {
-    let node = watch.world.nodes.broker_node(watch.look().leader(of)?)?;
-    Some(watch.look().replica(node, of)?.log.open_transactions().count())
+    let node = watch.world.nodes.broker_node(watch.observed().leader(of)?)?;
+    Some(watch.observed().replica(node, of)?.log.open_transactions().count())
 }
 
 fn open_in_words(partition: TopicPartition, count: usize) -> String {
@@ -294,7 +294,7 @@ impl Claim<OpenTransactionsAre> for claim::OpenTransactions {
     fn what_is(are: &OpenTransactionsAre, watch: &Watch<'_>) -> Vec<String> {
         vec![match open_transactions(watch, are.of.0) {
             Some(count) => open_in_words(are.of.0, count),
-            None => watch.look().state_in_words(are.of.0),
+            None => watch.observed().state_in_words(are.of.0),
         }]
     }
 

@@ -6,7 +6,6 @@
 //! where one exists (`partitions`, `replication-factor`).
 
 use crate::scenarios::groups::CommitsWord;
-use crate::scenarios::limits::CONTROLLERS as MOST_CONTROLLERS;
 use crate::scenarios::own_assignor::OwnAssignor;
 use crate::scenarios::step::{Application, Machines, StartWord};
 use crate::scenarios::strict::{is_default, objects, words};
@@ -18,9 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-pub use crate::scenarios::limits::{
-    BROKER_ID as LARGEST_BROKER_ID, BROKERS as MOST_BROKERS, PARTITIONS as MOST_PARTITIONS,
-};
+use crate::scenarios::limits::{BROKER_ID, BROKERS, CONTROLLERS, PARTITIONS};
 
 /// The simulated cluster: its nodes, topics, clients and settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -151,12 +148,12 @@ impl Controllers {
     pub fn id(name: &str) -> Option<i32> {
         let digits = name.strip_prefix("controller-")?;
         let id: i32 = digits.parse().ok()?;
-        (id.to_string() == digits && (0..=LARGEST_BROKER_ID).contains(&id)).then_some(id)
+        (id.to_string() == digits && (0..=BROKER_ID).contains(&id)).then_some(id)
     }
 
     fn checked(names: Vec<String>) -> Result<Controllers, String> {
-        if names.is_empty() || names.len() as u64 > MOST_CONTROLLERS {
-            return Err(format!("a KRaft quorum must have 1 to {MOST_CONTROLLERS} controllers"));
+        if names.is_empty() || names.len() as u64 > CONTROLLERS {
+            return Err(format!("a KRaft quorum must have 1 to {CONTROLLERS} controllers"));
         }
         for (index, name) in names.iter().enumerate() {
             if Controllers::id(name).is_none() {
@@ -183,7 +180,7 @@ impl<'de> de::Deserialize<'de> for Controllers {
                 )
             }
             fn visit_u64<E: Error>(self, count: u64) -> Result<Controllers, E> {
-                Controllers::checked(Controllers::numbered(count.min(MOST_CONTROLLERS + 1)).apart().to_vec())
+                Controllers::checked(Controllers::numbered(count.min(CONTROLLERS + 1)).apart().to_vec())
                     .map_err(E::custom)
             }
             fn visit_str<E: Error>(self, word: &str) -> Result<Controllers, E> {
@@ -223,10 +220,10 @@ impl JsonSchema for Controllers {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "anyOf": [
-                { "type": "integer", "minimum": 1, "maximum": MOST_CONTROLLERS },
+                { "type": "integer", "minimum": 1, "maximum": CONTROLLERS },
                 { "const": COMBINED },
                 {
-                    "type": "array", "uniqueItems": true, "minItems": 1, "maxItems": MOST_CONTROLLERS,
+                    "type": "array", "uniqueItems": true, "minItems": 1, "maxItems": CONTROLLERS,
                     "items": { "type": "string", "pattern": "^controller-(0|[1-9][0-9]{0,2}|1000)$" }
                 }
             ]
@@ -242,7 +239,7 @@ pub struct Brokers(pub Table<Table<Setting>>);
 pub fn broker_id(name: &str) -> Option<i32> {
     let digits = name.strip_prefix("broker-")?;
     let id: i32 = digits.parse().ok()?;
-    (id.to_string() == digits && id <= LARGEST_BROKER_ID).then_some(id)
+    (id.to_string() == digits && id <= BROKER_ID).then_some(id)
 }
 
 fn check_broker(name: &str) -> Result<(), String> {
@@ -250,7 +247,7 @@ fn check_broker(name: &str) -> Result<(), String> {
         Some(_) => Ok(()),
         None => Err(format!(
             "`{name}` is not a valid broker name; expected `broker-` and an id from 0 to \
-                 {LARGEST_BROKER_ID}: `broker-1`"
+                 {BROKER_ID}: `broker-1`"
         )),
     }
 }
@@ -262,8 +259,8 @@ impl<'de> de::Deserialize<'de> for Brokers {
             if table.0.is_empty() {
                 return Err(E::custom("a cluster must have at least one broker"));
             }
-            if table.0.len() as u64 > MOST_BROKERS {
-                return Err(E::custom(format!("a cluster can have at most {MOST_BROKERS} brokers")));
+            if table.0.len() as u64 > BROKERS {
+                return Err(E::custom(format!("a cluster can have at most {BROKERS} brokers")));
             }
             table.names().try_for_each(check_broker).map_err(E::custom)?;
             Ok(Brokers(table))
@@ -276,8 +273,8 @@ impl<'de> de::Deserialize<'de> for Brokers {
                 )
             }
             fn visit_u64<E: Error>(self, count: u64) -> Result<Brokers, E> {
-                if count > MOST_BROKERS {
-                    return Err(E::custom(format!("a cluster can have at most {MOST_BROKERS} brokers")));
+                if count > BROKERS {
+                    return Err(E::custom(format!("a cluster can have at most {BROKERS} brokers")));
                 }
                 checked(Table((0..count).map(|id| (format!("broker-{id}"), Table::default())).collect()))
             }
@@ -306,13 +303,13 @@ impl JsonSchema for Brokers {
         let name = "^broker-(0|[1-9][0-9]{0,2}|1000)$";
         json_schema!({
             "anyOf": [
-                { "type": "integer", "minimum": 1, "maximum": MOST_BROKERS },
+                { "type": "integer", "minimum": 1, "maximum": BROKERS },
                 {
-                    "type": "array", "uniqueItems": true, "minItems": 1, "maxItems": MOST_BROKERS,
+                    "type": "array", "uniqueItems": true, "minItems": 1, "maxItems": BROKERS,
                     "items": { "type": "string", "pattern": name }
                 },
                 {
-                    "type": "object", "minProperties": 1, "maxProperties": MOST_BROKERS,
+                    "type": "object", "minProperties": 1, "maxProperties": BROKERS,
                     "propertyNames": { "pattern": name },
                     "additionalProperties": generator.subschema_for::<Table<Setting>>()
                 }
@@ -405,14 +402,14 @@ impl JsonSchema for TopicSpec {
                  Kafka topic settings.",
             "properties": {
                 "assignment": {
-                    "type": "array", "minItems": 1, "maxItems": MOST_PARTITIONS,
+                    "type": "array", "minItems": 1, "maxItems": PARTITIONS,
                     "items": {
                         "type": "array", "minItems": 1, "uniqueItems": true, "items": { "type": "integer" }
                     },
                     "description": "The broker ids of each partition's replicas, preferred leader first."
                 },
-                "partitions": { "type": "integer", "minimum": 1, "maximum": MOST_PARTITIONS },
-                "replication-factor": { "type": "integer", "minimum": 1, "maximum": MOST_BROKERS }
+                "partitions": { "type": "integer", "minimum": 1, "maximum": PARTITIONS },
+                "replication-factor": { "type": "integer", "minimum": 1, "maximum": BROKERS }
             },
             "additionalProperties": generator.subschema_for::<Setting>(),
             "not": {

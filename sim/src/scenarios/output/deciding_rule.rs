@@ -75,7 +75,7 @@ impl Deciding {
         Deciding { known, ..Deciding::default() }
     }
 
-    /// Returns a phrase that names the changes in Kafka's behaviour (rules) that make a scenario end differently in two
+    /// Returns a phrase that names the rules that make a scenario end differently in two
     /// releases. The phrase is `a or b` if either change is enough, and `a and b together` if both are needed. The
     /// function `of` formats each name.
     pub fn in_words(&self, of: impl Fn(&'static str) -> String) -> String {

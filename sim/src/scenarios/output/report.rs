@@ -37,12 +37,13 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     let verdict = summary(result);
     // The scenario's `lesson` sentence says what the scenario teaches. Print it only if the run went as the file
     // describes. It may be wrong for a run with overridden settings, or for a run that ended early.
-    let is_as_told = result.unmet.is_none() && ready.set.is_empty();
-    let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
+    let is_as_written = result.unmet.is_none() && ready.set.is_empty();
+    let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_written);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
-    let otherwise = neighbours(ready, result).into_iter();
-    let otherwise = otherwise.map(|(era, deciding)| deciding.explain_neighbour(ready, &era));
-    render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
+    let differences_of_neighbours = neighbours(ready, result).into_iter();
+    let differences_of_neighbours =
+        differences_of_neighbours.map(|(era, deciding)| deciding.explain_neighbour(ready, &era));
+    render_story(ready, &result.era, &result.world, ending, differences_of_neighbours.collect(), zoom, color)
 }
 
 /// Returns the lines that end the story of a run: first the effect on clients, and then the verdict.
@@ -88,7 +89,7 @@ const MOST_NAMED: usize = 6;
 /// property accounts for an anomaly, the text explains how the anomaly can occur although Kafka behaves correctly.
 fn noticed_by_clients(result: &RunResult) -> Option<String> {
     let anomalies = anomalies(&result.world.checks);
-    let told = anomalies.iter().map(|anomaly| {
+    let entries = anomalies.iter().map(|anomaly| {
         let about = &anomaly.about;
         let mut text = format!("{} {}", anomaly.kind.name(), about[..about.len().min(MOST_NAMED)].join(", "));
         if about.len() > MOST_NAMED {
@@ -97,7 +98,7 @@ fn noticed_by_clients(result: &RunResult) -> Option<String> {
         }
         text + &anomaly.because(&result.violations).map_or(String::new(), |why| format!(" ({why})"))
     });
-    let anomaly_list = told.collect::<Vec<String>>().join("; ");
+    let anomaly_list = entries.collect::<Vec<String>>().join("; ");
     (!anomaly_list.is_empty()).then(|| format!("clients noticed: {anomaly_list}"))
 }
 
@@ -117,7 +118,7 @@ fn render_story(
     era: &Era,
     world: &World,
     ending: Option<Ending<'_>>,
-    otherwise: Vec<String>,
+    differences_of_neighbours: Vec<String>,
     zoom: Zoom,
     color: bool,
 ) -> String {
@@ -128,13 +129,14 @@ fn render_story(
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
     // Describe the cluster set-up in the heading of the run's output. The reader needs it before the first `ask` step,
     // which asks the reader what will happen next.
-    let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
+    let differences_of_neighbours: Vec<String> =
+        std::iter::once(setup::describe(ready, era)).chain(differences_of_neighbours).collect();
     render(&StoryInput {
         title: &scenario.title,
         about: &scenario.about,
         era: era.to_string(),
         set: &ready.set,
-        otherwise,
+        otherwise: differences_of_neighbours,
         rules: rules.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect(),
         recorder: &world.recorder,
         nodes: &world.nodes,
@@ -228,8 +230,8 @@ pub fn left_the_file(result: &RunResult) -> impl Iterator<Item = &Unmet> {
 /// Returns lines of text that describe the expectations of the scenario file that a run did not meet. [`left_the_file`]
 /// finds those expectations.
 pub fn left_the_file_in_words(result: &RunResult) -> Vec<String> {
-    let told: Vec<String> = left_the_file(result).map(Unmet::to_string).collect();
-    told.iter().flat_map(|unmet| unmet.lines()).map(str::to_owned).collect()
+    let entries: Vec<String> = left_the_file(result).map(Unmet::to_string).collect();
+    entries.iter().flat_map(|unmet| unmet.lines()).map(str::to_owned).collect()
 }
 
 /// Returns whether a run did any of the following:
@@ -280,11 +282,11 @@ pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
         values.any(|value| Some(value) != first)
     };
     let rules = Rules::list();
-    let is_decisive =
+    let is_deciding =
         |index: &usize| deciding.iter().any(|(_, _, deciding)| deciding.rules.contains(&rules[*index].name));
-    let mut columns: Vec<usize> = (0..rules.len()).filter(is_decisive).collect();
+    let mut columns: Vec<usize> = (0..rules.len()).filter(is_deciding).collect();
     let mut noted: Vec<usize> =
-        (0..rules.len()).filter(|index| !is_decisive(index) && decided(rules[*index].name)).collect();
+        (0..rules.len()).filter(|index| !is_deciding(index) && decided(rules[*index].name)).collect();
     if !columns.is_empty() || noted.iter().any(|index| differs(*index)) {
         noted.retain(|index| differs(*index));
     }

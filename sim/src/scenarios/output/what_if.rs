@@ -35,7 +35,7 @@ pub struct WhatIf {
     /// `max.poll.records` or `consumer-1.threads`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub set: Table<Setting>,
-    /// The release-dependent Kafka behaviours (rules) that this variation overrides: a map from rule name to value.
+    /// The rules that this variation overrides: a map from rule name to value.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub rules: Table<String>,
 }

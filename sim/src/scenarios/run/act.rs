@@ -4,7 +4,7 @@
 //! A step takes no virtual time. Its effects occur during later steps that wait. Only steps that run an admin command
 //! wait for a response (see the `operate` module).
 
-use super::observe::Look;
+use super::observe::ClusterView;
 use super::{Runner, Stop};
 use crate::base::nodes::Status;
 use crate::engine::kernel::machine::Machine;
@@ -43,8 +43,8 @@ impl Runner<'_> {
     }
 
     /// Returns a read-only view of the simulated cluster.
-    pub fn look(&self) -> Look<'_> {
-        Look(&self.world)
+    pub fn observed(&self) -> ClusterView<'_> {
+        ClusterView(&self.world)
     }
 
     /// Returns the simulated machine on which a node runs.
@@ -80,13 +80,13 @@ impl Runner<'_> {
 
     /// Returns the node that currently has `role` (such as `leader of orders-0`), if any.
     pub fn who(&self, role: &Role) -> Option<NodeId> {
-        self.look().find(role).ok()
+        self.observed().find(role).ok()
     }
 
     /// Returns the node that currently has `role`, such as `leader of orders-0`. Also returns the name to print for
     /// that node.
     pub fn find(&self, role: &Role, path: &Path) -> Result<(NodeId, String), Stop> {
-        let node = self.look().find(role).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
+        let node = self.observed().find(role).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
         let name = self.world.nodes.name(node);
         let called = match role {
             Role::Node(_) => name.to_owned(),

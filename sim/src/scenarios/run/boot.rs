@@ -8,13 +8,13 @@
 use super::{Runner, Stop, Unmet};
 use crate::engine::kernel::changes::LooksAt;
 use crate::scenarios::cluster::TopicSpec;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::settings::pairs;
 use crate::scenarios::source::Path;
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::World;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::{NodeCommand, Placement, StartAt};
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -24,7 +24,7 @@ use std::cell::Cell;
 /// The timeout of each wait during cluster startup.
 const PATIENCE: Micros = Micros(120_000_000);
 /// The extra time to wait after the cluster has started, so that messages in flight can arrive before the first step.
-const SETTLE: Micros = Micros(1_000_000);
+const TIME_FOR_MESSAGES: Micros = Micros(1_000_000);
 /// After cluster startup, the first scenario step is delayed until the simulated time is a multiple of this many
 /// microseconds.
 const ROUND: u64 = 5_000_000;
@@ -38,22 +38,24 @@ impl Runner<'_> {
         let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
         // Checking whether the brokers are registered means looking up their znodes, which is too slow to do after
         // every simulated event. Repeat the check only after the role of a node has changed.
-        let looked_at = Cell::new(None);
+        let checked_version = Cell::new(None);
         self.boot_until(
             "every broker is registered and the cluster has an active controller",
             &cluster,
             &|runner| {
                 let version = Some(runner.world.version(LooksAt::ROLES));
-                if runner.world.nodes.has_zookeeper() && looked_at.replace(version) == version {
+                if runner.world.nodes.has_zookeeper() && checked_version.replace(version) == version {
                     return false;
                 }
-                let look = Look(&runner.world);
+                let observed = ClusterView(&runner.world);
                 let active = runner.world.nodes.active_controller().is_some();
-                active && brokers.iter().all(|broker| look.is_registered(*broker))
+                active && brokers.iter().all(|broker| observed.is_registered(*broker))
             },
         )?;
         let operator = self.operator;
-        self.boot_until("the admin client is up", &cluster, &|runner| Look(&runner.world).runs(operator))?;
+        self.boot_until("the admin client is up", &cluster, &|runner| {
+            ClusterView(&runner.world).runs(operator)
+        })?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
             let path = cluster.key("topics").key(topic);
             self.operate(create_topic(topic, &ready.names.with_defaults(spec)), &path)?;
@@ -67,15 +69,15 @@ impl Runner<'_> {
         // with the partition that was not ready last time. It stops at the first partition that is not ready.
         let missing = Cell::new(0);
         self.boot_until("every partition has its preferred leader and a full ISR", &cluster, &|runner| {
-            let lacks = |index: &usize| !is_complete(Look(&runner.world), partitions[*index]);
+            let lacks = |index: &usize| !is_complete(ClusterView(&runner.world), partitions[*index]);
             let (before, after) = (0..missing.get(), missing.get()..partitions.len());
             let first = after.into_iter().chain(before).find(lacks);
             missing.set(first.unwrap_or(0));
             first.is_none()
         })?;
-        let settled = (self.world.now() + SETTLE).0.div_ceil(ROUND) * ROUND;
+        let settled = (self.world.now() + TIME_FOR_MESSAGES).0.div_ceil(ROUND) * ROUND;
         self.advance(Time(settled), &cluster, &|_| false)?;
-        let controller = Look(&self.world).controller().0;
+        let controller = ClusterView(&self.world).controller().0;
         self.world.recorder.begin(controller);
         self.world.begin_story();
         for client in &ready.names.clients {
@@ -99,9 +101,15 @@ impl Runner<'_> {
         if self.advance(until, path, goal)? {
             return Ok(());
         }
-        let look = Look(&self.world);
-        let instead =
-            look.0.nodes.control_plane().partitions().into_iter().map(|of| look.state_in_words(of)).collect();
+        let observed = ClusterView(&self.world);
+        let instead = observed
+            .0
+            .nodes
+            .control_plane()
+            .partitions()
+            .into_iter()
+            .map(|of| observed.state_in_words(of))
+            .collect();
         let what = format!(
             "the cluster did not come up: timed out after {seconds} s waiting until {what}",
             seconds = PATIENCE.0 / 1_000_000
@@ -117,7 +125,7 @@ impl Runner<'_> {
 /// If the cluster does not start, or if a step fails.
 pub(crate) fn started_cluster(ready: &ValidScenario) -> Result<World, Problem> {
     let mut runner = Runner::new(ready, &ready.eras[0], 0, false);
-    runner.in_vain = None;
+    runner.tracker = None;
     runner.world.kernel.check = false;
     runner.world.stop_checking();
     runner.world.stop_hashing();
@@ -151,14 +159,14 @@ pub fn create_topic(name: &str, spec: &TopicSpec) -> NodeCommand {
 
 /// Returns whether a partition has its preferred leader and a full ISR, and every replica has the matching role and
 /// leader epoch.
-fn is_complete(look: Look<'_>, partition: TopicPartition) -> bool {
-    let assigned = look.assigned(partition);
-    let Some((state, _)) = look.state(partition) else { return false };
+fn is_complete(observed: ClusterView<'_>, partition: TopicPartition) -> bool {
+    let assigned = observed.assigned(partition);
+    let Some((state, _)) = observed.state(partition) else { return false };
     Some(&state.leader) == assigned.first()
         && state.isr.len() == assigned.len()
         && assigned.iter().all(|broker| {
-            let node = look.0.nodes.broker_node(*broker);
-            let view = node.and_then(|node| look.replica(node, partition));
+            let node = observed.0.nodes.broker_node(*broker);
+            let view = node.and_then(|node| observed.replica(node, partition));
             let role = if *broker == state.leader { Role::Leader } else { Role::Follower(state.leader) };
             view.is_some_and(|view| view.role == role && view.leader_epoch == state.leader_epoch)
         })

@@ -65,9 +65,9 @@ fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut Ru
     };
     if is_violated {
         (result.unmet, result.in_vain) = (None, false);
-        for mut idle in std::mem::take(&mut result.not_reached) {
-            idle.instead.push(ONLY_A_WARNING.to_owned());
-            result.only_elsewhere.push(idle);
+        for mut step in std::mem::take(&mut result.not_reached) {
+            step.instead.push(ONLY_A_WARNING.to_owned());
+            result.only_elsewhere.push(step);
         }
     }
 }

@@ -151,7 +151,7 @@ pub fn run_regardless_within(
 ) -> Option<RunResult> {
     let regardless = |runner: &mut Runner<'_>| {
         (runner.regardless, runner.budget) = (true, budget);
-        runner.in_vain = None;
+        runner.tracker = None;
     };
     run_strict(ready, era, seed, false, regardless).ok()
 }

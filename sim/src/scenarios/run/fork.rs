@@ -134,7 +134,7 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
         runner.budget = going.budget;
         runner.onlooker = going.onlooker;
         runner.forgiving = going.forgiving;
-        runner.in_vain = None;
+        runner.tracker = None;
         runner.keep = going.keep;
         if going.count_notes {
             runner.world.recorder.count_notes();
@@ -206,7 +206,7 @@ impl Fork {
             operator_result: fork.operator_result,
             listed: fork.listed,
             orders: fork.orders,
-            in_vain: None,
+            tracker: None,
             may_miss: false,
             not_reached: Vec::new(),
             triggers: fork.triggers,

@@ -4,7 +4,7 @@
 //!    restarted application subscribes again, or assigns its partitions again, as a real program would.
 //! 2. The state of a group is read from its coordinator: the leader of the group's partition of `__consumer_offsets`.
 
-use super::observe::Look;
+use super::observe::ClusterView;
 use super::transforms::Transform;
 use super::watch::Watch;
 use super::{Runner, Stop};
@@ -102,7 +102,7 @@ impl Runner<'_> {
     pub fn subscribe(&mut self, node: NodeId, command: MemberCommand) {
         self.applications.away.remove(&node);
         self.applications.subscribed.insert(node, command.clone());
-        self.tell(node, command);
+        self.command_member(node, command);
     }
 
     /// Assigns partitions to a consumer manually.
@@ -116,7 +116,7 @@ impl Runner<'_> {
     }
 
     /// Sends a command from an application to its consumer.
-    pub fn tell(&mut self, node: NodeId, command: MemberCommand) {
+    pub fn command_member(&mut self, node: NodeId, command: MemberCommand) {
         self.world.submit(node, NodeCommand::Member(command));
     }
 
@@ -142,7 +142,7 @@ impl Runner<'_> {
             self.world.submit(node, NodeCommand::SetApplication(Arc::clone(behaviour)));
         }
         if let Some(command) = self.applications.subscribed.get(&node).cloned() {
-            self.tell(node, command);
+            self.command_member(node, command);
         }
         if let Some(partitions) = self.applications.assigned.get(&node).cloned() {
             self.world.submit(node, NodeCommand::Assign(partitions));
@@ -192,7 +192,7 @@ impl Watch<'_> {
     }
 }
 
-impl<'a> Look<'a> {
+impl<'a> ClusterView<'a> {
     /// Returns the node that is the coordinator of a consumer group, and the group's state on that coordinator.
     pub fn group(self, name: &str) -> Option<(NodeId, &'a Group)> {
         let nodes = &self.0.nodes;

@@ -10,7 +10,7 @@
 
 use crate::simulation::World;
 use bytes::Bytes;
-use kafka::broker::view::ReplicaView;
+use kafka::broker::replica::view::ReplicaView;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};

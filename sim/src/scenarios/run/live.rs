@@ -30,7 +30,7 @@ const QUOTED: usize = 160;
 
 /// The wait after the last step of a list, before the list is reported as complete. It gives real clients time to see
 /// the step's direct effects.
-const SETTLE: Micros = Micros(1000);
+const TIME_FOR_MESSAGES: Micros = Micros(1000);
 
 /// Handles the events of a live run, and connects it to the world outside.
 pub(crate) trait Driver {
@@ -152,9 +152,9 @@ impl Inspection<'_, '_> {
 
     /// Returns the result that the run would have if it ended now. The run itself is not changed.
     pub fn result(&self) -> RunResult {
-        let Runner { ready, era, in_vain, .. } = self.runner;
+        let Runner { ready, era, tracker, .. } = self.runner;
         let mut copy = self.runner.fork().runner(ready, era);
-        (copy.in_vain, copy.regardless) = (in_vain.clone(), false);
+        (copy.tracker, copy.regardless) = (tracker.clone(), false);
         copy.conclude_live(self.seed, self.failures)
     }
 }
@@ -257,7 +257,9 @@ impl<'a> Runner<'a> {
     fn awaits_session(&self, node: NodeId) -> bool {
         match self.world.nodes.broker(node) {
             Some(broker) => !broker.is_serving(),
-            None => self.look().broker_id(node).is_some_and(|broker| self.look().is_registered(broker)),
+            None => {
+                self.observed().broker_id(node).is_some_and(|broker| self.observed().is_registered(broker))
+            }
         }
     }
 
@@ -265,7 +267,7 @@ impl<'a> Runner<'a> {
         for node in std::mem::take(&mut self.live().restarted_early) {
             if self.awaits_session(node) {
                 self.live().restarted_early.push(node);
-            } else if !self.look().runs(node) {
+            } else if !self.observed().runs(node) {
                 let broker = self.world.nodes.name(node);
                 self.heading(&format!("restart {broker} again, because its previous session has expired"));
                 self.world.restart(node);
@@ -359,7 +361,7 @@ impl<'a> Runner<'a> {
             let Some((_, ends)) = list.wait else {
                 let span = match list.steps.get(list.index) {
                     Some(step) => self.begin_step(step, &path)?,
-                    None => Some(SETTLE),
+                    None => Some(TIME_FOR_MESSAGES),
                 };
                 list.wait = span.map(|span| (now, now + span));
                 list.index += usize::from(span.is_none());
@@ -392,8 +394,8 @@ impl<'a> Runner<'a> {
             }
             Step::RunUntil(until) => Some(until.begin(self)),
             _ => {
-                let is_strict = self.in_vain.is_some() && !matches!(step, Step::MayMiss(_));
-                if let Some(why) = step.idle(self).filter(|_| is_strict) {
+                let is_strict = self.tracker.is_some() && !matches!(step, Step::MayMiss(_));
+                if let Some(why) = step.no_effect(self).filter(|_| is_strict) {
                     return Err(self.unmet(
                         format!("`{}` would have no effect: {why}", step.verb()),
                         &[],

@@ -60,7 +60,7 @@ pub use entry::{
 };
 pub use fork::{Fork, Going, Gone, Keep, go};
 pub use result::{Aborted, RunResult, Unmet};
-pub(in crate::scenarios) use without_effect::{InVain, Needs, may_miss};
+pub(in crate::scenarios) use without_effect::{EffectTracker, Needs, may_miss};
 
 use crate::engine::kernel::host::follow;
 use crate::observers::checkers::Checks;
@@ -86,7 +86,7 @@ use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::time::Time;
 use operate::Order;
 use quiet::Fingerprint;
-use sends::{Sends, Told};
+use sends::{SendResult, Sends};
 use std::collections::{BTreeSet, VecDeque};
 use traffic::Traffic;
 use triggers::{Trigger, Triggers};
@@ -128,7 +128,7 @@ pub(in crate::scenarios) struct Runner<'a> {
     pub orders: VecDeque<Order>,
     /// Tracks whether each scenario step has an effect on the cluster, because a step without effect fails the run.
     /// `None` if this check is disabled for the run.
-    pub in_vain: Option<InVain>,
+    pub tracker: Option<EffectTracker>,
     /// Whether the current scenario step may have no effect on the cluster without failing the run.
     may_miss: bool,
     /// The scenario steps that fail the run because they had no effect on the cluster. Filled in after the last step.
@@ -211,7 +211,7 @@ impl<'a> Runner<'a> {
             operator_result: None,
             listed: Vec::new(),
             orders: VecDeque::new(),
-            in_vain: (!may_miss(ready.scenario())).then(InVain::default),
+            tracker: (!may_miss(ready.scenario())).then(EffectTracker::default),
             may_miss: false,
             not_reached: Vec::new(),
             triggers: Triggers::default(),
@@ -263,8 +263,8 @@ impl<'a> Runner<'a> {
     /// - The step's condition is not met, and the runner is configured to continue anyway (see [`Self::not_met`]).
     fn attempt(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         if let Ok(Some(each)) = one_for_each_node(step, &|role| self.each_node(role)) {
-            if let Some(in_vain) = &mut self.in_vain {
-                in_vain.stands_for(&path, each.len());
+            if let Some(tracker) = &mut self.tracker {
+                tracker.stands_for(&path, each.len());
             }
             return each.iter().try_for_each(|step| self.attempt(step, path.clone(), in_trigger));
         }
@@ -422,8 +422,8 @@ impl<'a> Runner<'a> {
             if self.reads_wanted {
                 self.sends.on_delivery(*node, delivery);
             }
-            if let Some(in_vain) = &mut self.in_vain {
-                in_vain.on_delivery(*node, delivery);
+            if let Some(tracker) = &mut self.tracker {
+                tracker.on_delivery(*node, delivery);
             }
             for transform in &mut self.applications.transforms {
                 transform.on_delivery(*node, delivery);
@@ -446,7 +446,7 @@ impl<'a> Runner<'a> {
         operator_result.iter().for_each(|outcome| self.on_operator(outcome));
         self.advance_transforms();
         if !self.world.kernel.network.idle.newly_dropped.is_empty() {
-            self.tell_dropped_connections();
+            self.report_dropped_connections();
         }
         if self.quiet.as_mut().is_some_and(|before| before.has_changed(&self.world)) {
             self.quiet_since = now;
@@ -497,7 +497,7 @@ impl<'a> Runner<'a> {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
         });
-        for value in awaited.filter(|value| matches!(self.watch().told(value), Some(Told::Open))) {
+        for value in awaited.filter(|value| matches!(self.watch().result_of(value), Some(SendResult::Open))) {
             if let Some(refused) = self.world.recorder.refused(value) {
                 instead
                     .push(format!("the most recent rejection of record {value} had this error: {refused}"));

@@ -9,7 +9,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
 use crate::simulation::external::MOST_CLIENT_IDS;
-use kafka::broker::view::{ReplicaView, Role as ReplicaRole};
+use kafka::broker::replica::view::{ReplicaView, Role as ReplicaRole};
 use kafka::disk::{Disk, HEADER_LENGTH};
 use kafka::ids::{BrokerId, ControllerEpoch, DirectoryId, NodeId, TopicPartition, ZkVersion};
 use kafka::log::batch::{BatchHeader, RecordBatch};
@@ -19,9 +19,9 @@ use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 
 /// A read-only view of a simulated cluster.
 #[derive(Copy, Clone)]
-pub struct Look<'a>(pub &'a World);
+pub struct ClusterView<'a>(pub &'a World);
 
-impl<'a> Look<'a> {
+impl<'a> ClusterView<'a> {
     /// Returns whether the node's process is alive, even if it is paused.
     pub fn runs(self, node: NodeId) -> bool {
         self.0.nodes.slot(node).status != Status::Down

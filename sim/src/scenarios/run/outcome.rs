@@ -5,7 +5,7 @@ use crate::base::facts::EventId;
 use crate::engine::kernel::probe::Category;
 use crate::observers::checkers::audit::{Audit, NeverSent};
 use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use crate::simulation::figures::Figures;
 use kafka::messages::Request;
@@ -45,7 +45,7 @@ impl Runner<'_> {
         self.world.checks.run_is_over();
         let mut audit = {
             let World { checks, nodes, .. } = &self.world;
-            let on_disk = |node, partition| Look(&self.world).batches_on_disk(node, partition);
+            let on_disk = |node, partition| ClusterView(&self.world).batches_on_disk(node, partition);
             let mut audit = Audit::new(&checks.history, &checks.ledger, nodes, &on_disk);
             audit.application = checks.application_account(&audit, &on_disk);
             audit

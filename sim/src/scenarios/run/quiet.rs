@@ -12,9 +12,9 @@
 use super::watch::Watch;
 use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::changes::LooksAt;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
-use kafka::broker::view::Role as ReplicaRole;
+use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
@@ -88,7 +88,7 @@ impl Watch<'_> {
                 Status::Up => return None,
             };
             let name = nodes.name(node);
-            Look(self.world)
+            ClusterView(self.world)
                 .is_registered(broker)
                 .then(|| format!("{name} is {status}, but is still registered as a live broker"))
         })
@@ -97,13 +97,13 @@ impl Watch<'_> {
     /// Looks for a follower that has stopped fetching and that its leader will remove from the ISR. Returns a
     /// description of that follower for the user.
     fn silent_follower(&self) -> Option<String> {
-        let look = Look(self.world);
+        let observed = ClusterView(self.world);
         self.world.nodes.brokers().find_map(|(node, broker)| {
             let now = self.world.wall_clock(node);
             let rule = self.era.rules.isr_shrink;
             broker.partitions().into_iter().find_map(|of| {
                 let view = broker.replica(of)?;
-                if view.role != ReplicaRole::Leader || look.leader(of) != Some(broker.id()) {
+                if view.role != ReplicaRole::Leader || observed.leader(of) != Some(broker.id()) {
                     return None;
                 }
                 let has_to_leave = view.followers.iter().find(|follower| {
@@ -113,7 +113,7 @@ impl Watch<'_> {
                         && view.isr.contains(&follower.broker)
                         && rule.lags(follower.log_end, view.log.end_offset(), false)
                 })?;
-                Some(silent(look, has_to_leave.broker, of))
+                Some(silent(observed, has_to_leave.broker, of))
             })
         })
     }
@@ -121,7 +121,7 @@ impl Watch<'_> {
     /// Looks for a consumer group that is rebalancing, or whose coordinator still lists a member that no running
     /// consumer corresponds to. Returns a description of that group for the user.
     fn missing_member(&self) -> Option<String> {
-        let look = Look(self.world);
+        let observed = ClusterView(self.world);
         let lives = |id: &str| {
             self.world.nodes.slots.iter().any(|slot| match &*slot.process {
                 Process::Consumer(consumer) if slot.status == Status::Up => {
@@ -134,7 +134,7 @@ impl Watch<'_> {
             let groups = broker.groups();
             groups.groups().find_map(|group| {
                 let partition = groups.partition_of(&group.name);
-                if look.leader(TopicPartition { topic: groups.topic(), partition }) != Some(broker.id()) {
+                if observed.leader(TopicPartition { topic: groups.topic(), partition }) != Some(broker.id()) {
                     return None;
                 }
                 if !matches!(group.state, GroupState::Empty | GroupState::Stable) {
@@ -150,8 +150,8 @@ impl Watch<'_> {
     }
 }
 
-fn silent(look: Look<'_>, follower: BrokerId, partition: TopicPartition) -> String {
-    let follower = look.name(follower);
+fn silent(observed: ClusterView<'_>, follower: BrokerId, partition: TopicPartition) -> String {
+    let follower = observed.name(follower);
     format!("{follower} has stopped fetching {partition}, but is still in the ISR")
 }
 
@@ -159,7 +159,7 @@ fn silent(look: Look<'_>, follower: BrokerId, partition: TopicPartition) -> Stri
 fn fingerprint(world: &World) -> u64 {
     let mut hash = xxhash_rust::xxh3::Xxh3::new();
     hash.write_u64(world.nodes.control_plane().partition_states_version());
-    let (controller, epoch) = Look(world).controller();
+    let (controller, epoch) = ClusterView(world).controller();
     hash.write_i32(controller.map_or(-1, |broker| broker.0));
     hash.write_i32(epoch.map_or(-1, |epoch| epoch.0));
     let commits = Topic::new(OFFSETS_TOPIC);

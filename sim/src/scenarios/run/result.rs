@@ -79,17 +79,18 @@ impl RunResult {
     /// normally fails the run. It is only a warning if the scenario still reproduces the property violation or data
     /// loss that its file expects.
     pub fn warnings(&self) -> Vec<String> {
-        let idle = self
+        let steps = self
             .only_elsewhere
             .iter()
-            .filter(|idle| idle.instead.last().is_some_and(|why| why == ONLY_A_WARNING));
-        idle.map(|Unmet { place: file_and_line, what: problem, .. }| {
-            format!(
-                "warning: {file_and_line}: {problem}; {why_not_an_error}",
-                why_not_an_error = ONLY_A_WARNING
-            )
-        })
-        .collect()
+            .filter(|step| step.instead.last().is_some_and(|why| why == ONLY_A_WARNING));
+        steps
+            .map(|Unmet { place: file_and_line, what: problem, .. }| {
+                format!(
+                    "warning: {file_and_line}: {problem}; {why_not_an_error}",
+                    why_not_an_error = ONLY_A_WARNING
+                )
+            })
+            .collect()
     }
 }
 

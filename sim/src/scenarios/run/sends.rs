@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome of sending a record whose value the scenario file gives, as the producer's application sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Told {
+pub enum SendResult {
     /// The producer has not yet reported the record to its application, either as acknowledged or as failed.
     Open,
     /// The producer reported the record to its application as acknowledged. The value is the time of that report.
@@ -285,12 +285,12 @@ impl Sends {
     }
 
     /// Returns the outcome of sending the record with this value, or `None` if the record has not been sent.
-    pub fn told(&self, value: &str, ledger: &Ledger) -> Option<Told> {
+    pub fn result_of(&self, value: &str, ledger: &Ledger) -> Option<SendResult> {
         let send = self.by_name.get(value)?;
         Some(match ledger.get(*send).map(|entry| &entry.outcome) {
-            None | Some(Outcome::Open) => Told::Open,
-            Some(Outcome::Acked(at, _)) => Told::Acked(*at),
-            Some(Outcome::Failed(at, error, _)) => Told::Failed(*at, *error),
+            None | Some(Outcome::Open) => SendResult::Open,
+            Some(Outcome::Acked(at, _)) => SendResult::Acked(*at),
+            Some(Outcome::Failed(at, error, _)) => SendResult::Failed(*at, *error),
         })
     }
 
@@ -321,13 +321,13 @@ impl Sends {
 
     /// Describes the outcome of sending the record with this value, and which consumers have read the record.
     pub fn in_words(&self, value: &str, ledger: &Ledger, nodes: &Nodes, era: &Era) -> String {
-        let send_outcome = match self.told(value, ledger) {
+        let send_outcome = match self.result_of(value, ledger) {
             None => format!("record {value} has not been produced yet"),
-            Some(Told::Open) => format!("sending record {value} has neither succeeded nor failed yet"),
-            Some(Told::Acked(at)) => {
+            Some(SendResult::Open) => format!("sending record {value} has neither succeeded nor failed yet"),
+            Some(SendResult::Acked(at)) => {
                 format!("record {value} was acknowledged at {time} ms", time = at.millis())
             }
-            Some(Told::Failed(at, error)) => format!(
+            Some(SendResult::Failed(at, error)) => format!(
                 "sending record {value} failed at {time} ms with {error}",
                 time = at.millis(),
                 error = error.name(era)

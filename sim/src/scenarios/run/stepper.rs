@@ -30,7 +30,7 @@ impl<'a> Stepper<'a> {
     /// come up.
     pub fn boot(ready: &'a ValidScenario, seed: u64, budget: Budget) -> Option<Stepper<'a>> {
         let mut runner = Runner::new(ready, &ready.eras[0], seed, false);
-        (runner.budget, runner.in_vain, runner.skipped) = (budget, None, Some(Default::default()));
+        (runner.budget, runner.tracker, runner.skipped) = (budget, None, Some(Default::default()));
         runner.world.recorder.count_notes();
         runner.boot().ok()?;
         runner.world.kernel.signals = Some(Box::default());

@@ -55,7 +55,7 @@ pub struct Transform {
     output: without_transactions::Output,
     /// The result of the producer's transactional call, such as `commitTransaction`, that the application is waiting
     /// for. `None` until the call returns.
-    told: Option<Result<(), ClientError>>,
+    call_result: Option<Result<(), ClientError>>,
     /// The records that the consumer's `poll` returned during the simulation event that is being handled.
     returned: Poll,
     /// The results of earlier `poll` calls whose offsets are not committed yet. The application processes each result
@@ -131,7 +131,7 @@ impl Transform {
             stage: Stage::Ended,
             guarantee,
             output: Default::default(),
-            told: None,
+            call_result: None,
             returned: Poll::default(),
             polls: VecDeque::new(),
         }
@@ -174,7 +174,7 @@ impl Transform {
                     poll.began.retain(|of, _| !event.partitions().contains(of));
                 }
             }
-            Delivery::Transaction { result, .. } if node == self.producer => self.told = Some(*result),
+            Delivery::Transaction { result, .. } if node == self.producer => self.call_result = Some(*result),
             _ => {}
         }
     }
@@ -227,10 +227,10 @@ impl Runner<'_> {
     /// Stops an instance of a consume-transform-produce application: it discards its pending work and unsubscribes.
     fn end_transform(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
-        (own.stage, own.told, own.polls) = (Stage::Ended, None, VecDeque::new());
+        (own.stage, own.call_result, own.polls) = (Stage::Ended, None, VecDeque::new());
         let consumer = own.consumer;
         if self.applications.subscribed.remove(&consumer).is_some() && !self.is_down(consumer) {
-            self.tell(consumer, MemberCommand::Unsubscribe);
+            self.command_member(consumer, MemberCommand::Unsubscribe);
         }
     }
 
@@ -267,7 +267,7 @@ impl Runner<'_> {
         self.end_if_down(index);
         let consumer = self.applications.transforms[index].consumer;
         let own = &mut self.applications.transforms[index];
-        match (own.stage, own.told.take()) {
+        match (own.stage, own.call_result.take()) {
             (Stage::Works, _) => self.send_results(index),
             (Stage::Polls | Stage::Ended, _) | (_, None) => {}
             (Stage::Inits, Some(Ok(()))) => {
@@ -319,7 +319,7 @@ impl Runner<'_> {
         }
         self.applications.transforms[index].polls.push_back((member, poll));
         if stage == Stage::Polls {
-            self.tell(consumer, MemberCommand::Poll(false));
+            self.command_member(consumer, MemberCommand::Poll(false));
             self.start_next_poll(index);
         }
     }
@@ -333,7 +333,7 @@ impl Runner<'_> {
     /// Makes a consumer's application poll again, unless a `stop_polling` step has stopped it.
     fn resume_polling(&mut self, consumer: NodeId) {
         if !self.applications.away.contains(&consumer) {
-            self.tell(consumer, MemberCommand::Poll(true));
+            self.command_member(consumer, MemberCommand::Poll(true));
         }
     }
 
@@ -355,7 +355,7 @@ impl Runner<'_> {
         let has_threads = self.has_threads(consumer);
         let polls = &mut self.applications.transforms[index].polls;
         if has_threads && polls.iter().any(|(_, poll)| poll.is_revoked) {
-            self.tell(consumer, MemberCommand::Poll(false));
+            self.command_member(consumer, MemberCommand::Poll(false));
             return self.call(index, Stage::Aborts, TransactionCommand::Abort);
         }
         let (member, poll) = &mut polls[0];
@@ -370,7 +370,7 @@ impl Runner<'_> {
         let offsets = poll.ended.clone().into_iter().map(next_to_read).collect();
         let send_offsets = TransactionCommand::SendOffsets(member.clone(), offsets);
         if has_threads {
-            self.tell(consumer, MemberCommand::Poll(false));
+            self.command_member(consumer, MemberCommand::Poll(false));
         }
         self.call(index, Stage::SendsOffsets, send_offsets);
     }

@@ -1,11 +1,11 @@
 //! The state of a simulation run against which the conditions of a scenario are evaluated. Scenario steps wait for
 //! these conditions or assert them. The logic of each condition is in `condition/`.
 
-use super::sends::{Sends, Told};
+use super::sends::{SendResult, Sends};
 use crate::observers::metrics::Value;
 use crate::observers::metrics::load::of_machines;
 use crate::scenarios::condition::{Condition, MetricIs};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
 use kafka::era::Era;
@@ -29,13 +29,13 @@ pub struct Watch<'a> {
 
 impl Watch<'_> {
     /// Returns a read-only view of the simulated cluster.
-    pub(in crate::scenarios) fn look(&self) -> Look<'_> {
-        Look(self.world)
+    pub(in crate::scenarios) fn observed(&self) -> ClusterView<'_> {
+        ClusterView(self.world)
     }
 
     /// Returns the id of the broker or controller that currently has `role`, such as `leader of orders-0`.
     pub(in crate::scenarios) fn broker(&self, role: &Role) -> Option<BrokerId> {
-        self.look().broker_id(self.look().find(role).ok()?)
+        self.observed().broker_id(self.observed().find(role).ok()?)
     }
 
     /// Returns whether a condition from the scenario file is true in the current state of the simulation.
@@ -52,8 +52,8 @@ impl Watch<'_> {
 
     /// Returns whether the record with this value was acknowledged, has failed, or is still pending. Returns `None` if
     /// no producer has sent the record.
-    pub fn told(&self, value: &str) -> Option<Told> {
-        self.sends.told(value, &self.world.checks.ledger)
+    pub fn result_of(&self, value: &str) -> Option<SendResult> {
+        self.sends.result_of(value, &self.world.checks.ledger)
     }
 
     /// Returns a sentence that gives the longest time that a producer has waited for an acknowledgement from
@@ -67,7 +67,7 @@ impl Watch<'_> {
     /// Returns the current value of the metric that a scenario's `metric` condition tests. Returns `None` if the node
     /// that reports the metric is not running.
     pub(in crate::scenarios) fn metric(&self, is: &MetricIs) -> Option<Value> {
-        let node = self.look().find(&is.at).ok()?;
+        let node = self.observed().find(&is.at).ok()?;
         self.world.metric(node, &is.name)
     }
 
@@ -80,7 +80,10 @@ impl Watch<'_> {
                 node = is.at,
                 value = value.in_words(&is.name)
             ),
-            None if self.look().find(&is.at).is_ok_and(|node| self.world.nodes.broker(node).is_some())
+            None if self
+                .observed()
+                .find(&is.at)
+                .is_ok_and(|node| self.world.nodes.broker(node).is_some())
                 && of_machines().any(|name| name == is.name) =>
             {
                 format!(
@@ -112,7 +115,7 @@ pub fn asks_for_reads(condition: &Condition) -> bool {
 pub fn asks_for_illegal_state(condition: &Condition) -> bool {
     asks(
         condition,
-        |one| matches!(one, Condition::Told(told) if told.error.as_deref() == Some("IllegalStateException")),
+        |one| matches!(one, Condition::Told(result_of) if result_of.error.as_deref() == Some("IllegalStateException")),
     )
 }
 

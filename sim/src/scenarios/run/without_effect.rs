@@ -1,6 +1,6 @@
 //! Detects scenario steps that had no effect, so that a test cannot pass without doing what its file describes.
 //!
-//! 1. Before a step is executed, `Verb::idle` checks whether the step would change anything at that time.
+//! 1. Before a step is executed, `Verb::no_effect` checks whether the step would change anything at that time.
 //! 2. Some effects can only be checked later ([`Needs`]):
 //!    - Virtual time must pass before another step undoes the step. If the step gives a command to a process or changes
 //!      its machine, that process must run during that time.
@@ -32,7 +32,7 @@ type StepLocation = (Path, &'static str);
 
 /// Tracks whether the scenario steps executed so far have had an effect.
 #[derive(Clone, Default)]
-pub(in crate::scenarios) struct InVain {
+pub(in crate::scenarios) struct EffectTracker {
     open: Vec<Open>,
     missed: Vec<Miss>,
     /// The calls on transactional producers, such as `commitTransaction`, that have not returned yet, oldest first.
@@ -129,7 +129,7 @@ impl Miss {
     }
 }
 
-impl InVain {
+impl EffectTracker {
     /// Records that the step at `path` stands for `count` steps. It has an effect if one of them has.
     pub fn stands_for(&mut self, path: &Path, count: usize) {
         self.several.push((path.clone(), count));
@@ -219,25 +219,25 @@ impl Runner<'_> {
     /// Returns whether a scenario step that is about to be executed would change anything. If not, adds the step to the
     /// list of steps without effect. Always returns true in a run that does not check for such steps.
     pub(in crate::scenarios) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
-        let Some(mut in_vain) = self.in_vain.take() else { return true };
-        step.ends(self, &mut in_vain);
-        let idle = step.idle(self);
-        in_vain.missed.extend(idle.iter().map(|why| Miss::new(path, step.verb(), why)));
-        self.in_vain = Some(in_vain);
-        idle.is_none()
+        let Some(mut tracker) = self.tracker.take() else { return true };
+        step.ends(self, &mut tracker);
+        let no_effect = step.no_effect(self);
+        tracker.missed.extend(no_effect.iter().map(|why| Miss::new(path, step.verb(), why)));
+        self.tracker = Some(tracker);
+        no_effect.is_none()
     }
 
     /// Starts to track whether a scenario step that was just executed has an effect. The effect may come later. For
     /// example, a step that drops messages has an effect only when a message is actually dropped.
     pub(in crate::scenarios) fn track_after_step(&mut self, step: &Step, at: &At<'_>) {
-        if self.in_vain.is_none() || !step.needs_time() {
+        if self.tracker.is_none() || !step.needs_time() {
             return;
         }
         let needs = step.needs(self, at);
-        let (Some(in_vain), Some(mut needs)) = (&mut self.in_vain, needs) else { return };
+        let (Some(tracker), Some(mut needs)) = (&mut self.tracker, needs) else { return };
         if let Needs::Links(watch, links) = &mut needs {
-            in_vain.watches += 1;
-            *watch = in_vain.watches;
+            tracker.watches += 1;
+            *watch = tracker.watches;
             self.world.kernel.network.links.watch(*watch, links);
         }
         let is_stopped = match &needs {
@@ -247,7 +247,7 @@ impl Runner<'_> {
             _ => false,
         };
         let since = (!is_stopped).then_some(self.world.now());
-        in_vain.open.push(Open { path: at.step.clone(), verb: at.verb, needs, since });
+        tracker.open.push(Open { path: at.step.clone(), verb: at.verb, needs, since });
     }
 
     /// Handles a scenario step that undoes an earlier step, such as resuming a paused process. If no virtual time has
@@ -255,9 +255,9 @@ impl Runner<'_> {
     ///
     /// Call this just before the later step. `verb` is the keyword of the earlier step, and `target` is the process
     /// that both steps act on.
-    pub fn undo(&self, in_vain: &mut InVain, verb: &str, target: Option<NodeId>) {
+    pub fn undo(&self, tracker: &mut EffectTracker, verb: &str, target: Option<NodeId>) {
         let now = self.world.now();
-        self.check_pending(in_vain, |open| {
+        self.check_pending(tracker, |open| {
             open.verb == verb && open.since == Some(now) && target.is_some() && open.needs.target() == target
         });
     }
@@ -266,17 +266,17 @@ impl Runner<'_> {
     /// example, the wait for a step that holds messages ends when the hold is released.
     ///
     /// The predicate `ends` selects the steps, by what each one needs in order to take effect ([`Needs`]).
-    pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
-        self.check_pending(in_vain, |open| ends(&open.needs));
+    pub fn check_ended(&self, tracker: &mut EffectTracker, ends: impl Fn(&Needs) -> bool) {
+        self.check_pending(tracker, |open| ends(&open.needs));
     }
 
-    fn check_pending(&self, in_vain: &mut InVain, ends: impl Fn(&Open) -> bool) {
+    fn check_pending(&self, tracker: &mut EffectTracker, ends: impl Fn(&Open) -> bool) {
         let (ending, open): (Vec<Open>, Vec<Open>) =
-            std::mem::take(&mut in_vain.open).into_iter().partition(&ends);
-        in_vain.open = open;
+            std::mem::take(&mut tracker.open).into_iter().partition(&ends);
+        tracker.open = open;
         let missed =
             ending.iter().filter_map(|open| Some(Miss::new(&open.path, open.verb, &self.why(open)?)));
-        in_vain.missed.extend(missed);
+        tracker.missed.extend(missed);
     }
 
     /// Returns why a step had no effect, or `None` if it had one.
@@ -326,27 +326,27 @@ impl Runner<'_> {
     /// `IllegalStateException`, the step is reported as having no effect. The step is not reported if the scenario
     /// expects that exception, or if the step is marked `may_miss`.
     pub(in crate::scenarios) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
-        let Some(in_vain) = &mut self.in_vain else { return };
-        let look = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
-        let is_meant = self.may_miss || *in_vain.is_about_illegal_state.get_or_insert_with(look);
-        in_vain.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
+        let Some(tracker) = &mut self.tracker else { return };
+        let observed = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
+        let is_meant = self.may_miss || *tracker.is_about_illegal_state.get_or_insert_with(observed);
+        tracker.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 
     /// Adds a scenario step to the list of steps that had no effect.
     pub(in crate::scenarios) fn miss(&mut self, path: &Path, verb: &str, why: &str) {
-        if let Some(in_vain) = &mut self.in_vain {
-            in_vain.missed.push(Miss::new(path, verb, why));
+        if let Some(tracker) = &mut self.tracker {
+            tracker.missed.push(Miss::new(path, verb, why));
         }
     }
 
     /// Reports every scenario step that has had no effect on the cluster by the end of the run. Called after the last
     /// step.
     pub(super) fn conclude(&mut self) -> Result<(), Stop> {
-        let Some(mut in_vain) = self.in_vain.take() else { return Ok(()) };
-        self.settle(&mut in_vain, |_| true);
+        let Some(mut tracker) = self.tracker.take() else { return Ok(()) };
+        self.check_ended(&mut tracker, |_| true);
         for order in &self.orders {
             if let Order::Background { path, verb, .. } = order {
-                in_vain.missed.push(Miss::new(
+                tracker.missed.push(Miss::new(
                     path,
                     verb,
                     "the step's command did not complete before the run ended",
@@ -354,12 +354,12 @@ impl Runner<'_> {
             }
         }
         for trigger in std::mem::take(&mut self.triggers).all() {
-            in_vain.missed.extend(self.never_fired(trigger));
+            tracker.missed.extend(self.never_fired(trigger));
         }
-        in_vain.combine_misses();
+        tracker.combine_misses();
         let positions = &self.ready.parsed.positions;
-        in_vain.missed.sort_by_key(|miss| positions.find(&miss.path).start);
-        let missed = in_vain.missed.into_iter();
+        tracker.missed.sort_by_key(|miss| positions.find(&miss.path).start);
+        let missed = tracker.missed.into_iter();
         let mut missed: Vec<Unmet> = missed
             .map(|Miss { path, what, instead }| Unmet { what, instead, place: self.place(&path) })
             .collect();

@@ -1,6 +1,6 @@
 //! Tests of the detection of scenario steps that have no effect. Each test uses a small scenario.
 
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{RunResult, run, run_regardless};
@@ -333,9 +333,9 @@ fn quiet_waits_until_a_failure_is_detected() {
         let text = file(&[r#"{ "run_for": "10s" }"#, &fault, quiet], "");
         let result = result(&text.replace(r#""group.id": "billing", "subscribe": "orders""#, ""));
         assert_eq!(result.unmet, None, "{fault}");
-        let leader = Look(&result.world).find(&Role::Leader(of)).expect("the partition has a leader");
+        let leader = ClusterView(&result.world).find(&Role::Leader(of)).expect("the partition has a leader");
         assert_eq!(
-            Look(&result.world).runs(leader) && result.world.nodes.name(leader) == "broker-0",
+            ClusterView(&result.world).runs(leader) && result.world.nodes.name(leader) == "broker-0",
             leads_on
         );
     }

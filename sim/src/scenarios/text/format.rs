@@ -98,7 +98,7 @@ fn convert_from_format_1(steps: &mut [Step]) -> bool {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Ending {
     AsWritten,
-    WithIdleSteps,
+    WithStepsWithoutEffect,
     Different,
 }
 
@@ -108,7 +108,7 @@ fn ending(parsed: &Parsed) -> Ending {
     for era in &ready.eras {
         match run(&ready, era, seed_of(&ready, None), !ready.scenario().sees.is_empty()) {
             Ok(result) if !differences(ready.verdict(era), &result).is_empty() => return Ending::Different,
-            Ok(result) if !result.warnings().is_empty() => ending = Ending::WithIdleSteps,
+            Ok(result) if !result.warnings().is_empty() => ending = Ending::WithStepsWithoutEffect,
             Ok(_) => {}
             Err(_) => return Ending::Different,
         }

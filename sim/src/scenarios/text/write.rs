@@ -32,7 +32,7 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
-    if first.is_some() && first != order::told_first(scenario) {
+    if first.is_some() && first != order::default_release(scenario) {
         // Write the scenario's default Kafka release (the one whose run Trial prints) to the `told` key. In memory, the
         // default release is the first key of `verdicts`, the expected results. The parser ignores the order of keys,
         // so without `told` it would choose a different default release when it reads this file.

@@ -67,10 +67,11 @@ impl Verb<Many<Partition>> for verb::ElectUnclean {
         )
     }
 
-    fn idle(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
-        let look = run.look();
-        let is_led =
-            |Partition(of): &Partition| look.leader(*of).is_some_and(|leader| look.is_registered(leader));
+    fn no_effect(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
+        let observed = run.observed();
+        let is_led = |Partition(of): &Partition| {
+            observed.leader(*of).is_some_and(|leader| observed.is_registered(leader))
+        };
         of.0.iter().all(is_led).then(|| "every listed partition already has a live leader".to_owned())
     }
 
@@ -219,10 +220,10 @@ impl Verb<SetBroker> for verb::SetBroker {
         topics.of_brokers(&given, &path.key("settings"))
     }
 
-    fn idle(set: &SetBroker, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(set: &SetBroker, run: &Runner<'_>) -> Option<String> {
         let whose = match &set.broker {
             None => None,
-            Some(role) => Some(run.look().broker_id(run.who(role)?)?),
+            Some(role) => Some(run.observed().broker_id(run.who(role)?)?),
         };
         let is_unlimited = |role| run.who(role).is_some_and(|node| run.world.machine_spec(node).is_none());
         if set.broker.as_ref().is_some_and(is_unlimited) && set.settings.names().all(ThreadConfig::is_dynamic)
@@ -242,7 +243,7 @@ impl Verb<SetBroker> for verb::SetBroker {
             None => None,
             Some(role) => {
                 let (node, called) = run.find(role, &at.argument)?;
-                run.look().broker_id(node).map(|id| ((id, node), called))
+                run.observed().broker_id(node).map(|id| ((id, node), called))
             }
         };
         let words = set.settings.0.iter().map(|(setting_name, value)| match value {

@@ -459,7 +459,7 @@ impl Verb<Role> for verb::Resend {
         }
     }
 
-    fn idle(producer: &Role, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(producer: &Role, run: &Runner<'_>) -> Option<String> {
         let (open, _) = run.sends.clone().again(run.who(producer)?, &run.world.checks.ledger);
         open.is_empty()
             .then(|| format!("every record that {producer} has sent is already acknowledged or failed"))
@@ -493,7 +493,7 @@ impl Verb<Many<String>> for verb::StopWorkload {
         false
     }
 
-    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let has_none =
             |name: &&String| run.world.nodes.find(name).is_none_or(|node| !run.traffic.has_workload(node));
         by.0.iter()

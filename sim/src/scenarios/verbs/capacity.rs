@@ -280,7 +280,7 @@ impl Verb<Machines> for verb::Machines {
         })
     }
 
-    fn idle(machines: &Machines, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(machines: &Machines, run: &Runner<'_>) -> Option<String> {
         let (brokers, name) = machines.brokers(run, &Path::default()).ok()?;
         let is_unchanged =
             |node: &NodeId| run.world.machine_spec(*node).is_some_and(|old| machines.over(Some(old)) == *old);

@@ -88,7 +88,7 @@ impl Verb<SetQuota> for verb::SetQuota {
             .help("use release 0.11 or later, or limit `producer_byte_rate` or `consumer_byte_rate`"))
     }
 
-    fn idle(step: &SetQuota, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(step: &SetQuota, run: &Runner<'_>) -> Option<String> {
         let entity = ClientQuota::entity(step.client_id.as_deref());
         let is_unchanged = if run.world.nodes.has_zookeeper() {
             let znode = run.world.nodes.zookeeper().get(&format!("/config/{entity}"));

@@ -6,7 +6,7 @@ use crate::base::facts::{DiskFault, Survives};
 use crate::scenarios::check::mentions::{NodeKinds, factor, role};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::aliases::Scope;
 use crate::scenarios::text::strict::{WordOrEntry, objects, words, written};
@@ -171,11 +171,11 @@ impl Verb<PowerOff> for verb::PowerOff {
         false
     }
 
-    fn ends(off: &PowerOff, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(off: &PowerOff, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.who(&off.node).into_iter().for_each(|node| earlier.stops(node, run.world.now(), true));
     }
 
-    fn idle(off: &PowerOff, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(off: &PowerOff, run: &Runner<'_>) -> Option<String> {
         let is_off = !run.machine(run.who(&off.node)?).powered;
         is_off.then(|| format!("the machine of {node} is already powered off", node = off.node))
     }
@@ -256,12 +256,12 @@ impl Verb<DiskStep> for verb::Disk {
 
     /// Called before a `disk` step changes the state of a disk. Checks that the faults which earlier scenario steps
     /// injected into the same disk have had an effect.
-    fn ends(disk: &DiskStep, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(disk: &DiskStep, run: &Runner<'_>, earlier: &mut EffectTracker) {
         let of = run.who(&disk.at);
-        run.settle(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));
+        run.check_ended(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));
     }
 
-    fn idle(disk: &DiskStep, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(disk: &DiskStep, run: &Runner<'_>) -> Option<String> {
         let (broken, full, slow) = run.world.disk(run.who(&disk.at)?).troubles();
         let is_so = match disk.fault {
             Fault::Broken => broken,
@@ -283,7 +283,7 @@ impl Verb<DiskStep> for verb::Disk {
             Fault::Rot(_) => run.world.nodes.control_plane().partitions(),
             _ => Vec::new(),
         };
-        let readable = |run: &Runner<'_>, of: TopicPartition| run.look().batches_on_disk(node, of);
+        let readable = |run: &Runner<'_>, of: TopicPartition| run.observed().batches_on_disk(node, of);
         let before: Vec<_> = partitions.iter().map(|of| readable(run, *of)).collect();
         for fault in faults {
             if !run.world.disk_fault(node, fault) {

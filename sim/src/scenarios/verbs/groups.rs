@@ -9,7 +9,7 @@ use crate::scenarios::check::mentions::{partition_at, partitions, topic};
 use crate::scenarios::groups::{CommitsWord, in_words, processing};
 use crate::scenarios::names::{ClientKind, Names};
 use crate::scenarios::problem::{Problem, list};
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::StartWord;
 use crate::scenarios::text::strict::objects;
@@ -88,7 +88,7 @@ fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
 
 /// Returns a "no effect" message if a scenario step would change none of the clients in `by`. `is_unchanged` tests one
 /// client. `why` builds the message from the client names.
-fn idle(
+fn no_effect(
     run: &Runner<'_>,
     by: &Many<String>,
     is_unchanged: impl FnMut(&NodeId) -> bool,
@@ -166,12 +166,14 @@ impl Verb<Subscribe> for verb::Subscribe {
         ))
     }
 
-    fn idle(subscribe: &Subscribe, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(subscribe: &Subscribe, run: &Runner<'_>) -> Option<String> {
         let command = subscribe.command()?;
         let is_unchanged = |node: &NodeId| {
-            run.applications.subscribed.get(node) == Some(&command) && !run.look().has_ended(*node)
+            run.applications.subscribed.get(node) == Some(&command) && !run.observed().has_ended(*node)
         };
-        idle(run, &subscribe.by, is_unchanged, |consumer| format!("{consumer} already has this subscription"))
+        no_effect(run, &subscribe.by, is_unchanged, |consumer| {
+            format!("{consumer} already has this subscription")
+        })
     }
 
     fn act(subscribe: &Subscribe, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -216,12 +218,12 @@ impl Verb<Process> for verb::Process {
         check_subscribers(whole, &process.by, &path.key("by"))
     }
 
-    fn idle(process: &Process, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(process: &Process, run: &Runner<'_>) -> Option<String> {
         let is_unchanged = |node: &NodeId| {
             let now = run.applications.does(*node);
             processing(process.each, process.commits, now) == now
         };
-        idle(run, &process.by, is_unchanged, |consumer| {
+        no_effect(run, &process.by, is_unchanged, |consumer| {
             format!("{consumer} already has the processing time and commit behaviour that this step sets")
         })
     }
@@ -259,7 +261,7 @@ fn poll(polls: bool, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Re
             true => run.applications.away.remove(&node),
             false => run.applications.away.insert(node),
         };
-        run.tell(node, MemberCommand::Poll(polls));
+        run.command_member(node, MemberCommand::Poll(polls));
     }
     Ok(())
 }
@@ -273,13 +275,13 @@ impl Verb<Many<String>> for verb::StopPolling {
         check_subscribers(whole, by, path)
     }
 
-    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "poll_again", first(run, by));
     }
 
-    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let has_stopped = |node: &NodeId| run.applications.away.contains(node);
-        idle(run, by, has_stopped, |consumer| format!("{consumer} has already stopped polling"))
+        no_effect(run, by, has_stopped, |consumer| format!("{consumer} has already stopped polling"))
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -300,13 +302,13 @@ impl Verb<Many<String>> for verb::PollAgain {
         check_subscribers(whole, by, path)
     }
 
-    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "stop_polling", first(run, by));
     }
 
-    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
-        let polls = |node: &NodeId| !run.applications.away.contains(node) && !run.look().has_ended(*node);
-        idle(run, by, polls, |consumer| format!("{consumer} is already polling"))
+    fn no_effect(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+        let polls = |node: &NodeId| !run.applications.away.contains(node) && !run.observed().has_ended(*node);
+        no_effect(run, by, polls, |consumer| format!("{consumer} is already polling"))
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -340,7 +342,7 @@ impl PartitionsOf {
                 true => run.applications.paused.extend(own),
                 false => run.applications.paused.retain(|paused| !own.contains(paused)),
             }
-            run.tell(node, MemberCommand::Pause(of.clone(), pauses));
+            run.command_member(node, MemberCommand::Pause(of.clone(), pauses));
         }
         Ok(())
     }
@@ -355,14 +357,15 @@ impl Verb<PartitionsOf> for verb::PauseReading {
         check_subscribers(whole, &reading.by, &path.key("by"))
     }
 
-    fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "read_on", first(run, &reading.by));
     }
 
-    fn idle(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
-        let has_none =
-            |node: &NodeId| !reading.of.0.iter().any(|Partition(of)| run.look().owned(*node).contains(of));
-        idle(run, &reading.by, has_none, |consumer| {
+    fn no_effect(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
+        let has_none = |node: &NodeId| {
+            !reading.of.0.iter().any(|Partition(of)| run.observed().owned(*node).contains(of))
+        };
+        no_effect(run, &reading.by, has_none, |consumer| {
             format!("{consumer} owns none of these partitions at this point")
         })
     }
@@ -385,15 +388,17 @@ impl Verb<PartitionsOf> for verb::ReadOn {
         check_subscribers(whole, &reading.by, &path.key("by"))
     }
 
-    fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "pause_reading", first(run, &reading.by));
     }
 
-    fn idle(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
         let paused = &run.applications.paused;
         let has_none =
             |node: &NodeId| !reading.of.0.iter().any(|Partition(of)| paused.contains(&(*node, *of)));
-        idle(run, &reading.by, has_none, |consumer| format!("{consumer} has paused none of these partitions"))
+        no_effect(run, &reading.by, has_none, |consumer| {
+            format!("{consumer} has paused none of these partitions")
+        })
     }
 
     fn act(reading: &PartitionsOf, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -411,10 +416,10 @@ impl Verb<Seek> for verb::Seek {
         partition_at(names, seek.of.0, &path.key("of"))
     }
 
-    fn idle(seek: &Seek, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(seek: &Seek, run: &Runner<'_>) -> Option<String> {
         let node = run.world.nodes.find(&seek.by)?;
         let in_group = run.applications.subscribed.contains_key(&node);
-        let is_unchanged = in_group && !run.look().owned(node).contains(&seek.of.0);
+        let is_unchanged = in_group && !run.observed().owned(node).contains(&seek.of.0);
         let (consumer, partition) = (&seek.by, &seek.of);
         is_unchanged.then(|| format!("{consumer} does not own {partition} at this point"))
     }
@@ -463,7 +468,7 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
             continue;
         }
         run.applications.subscribed.remove(&node);
-        run.tell(node, command.clone());
+        run.command_member(node, command.clone());
     }
     Ok(())
 }
@@ -482,12 +487,12 @@ impl Verb<Many<String>> for verb::Close {
         check_subscribers(whole, by, path)
     }
 
-    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let is_out = |node: &NodeId| {
             !run.ready.names.is_producer(run.world.nodes.name(*node))
                 && !run.applications.subscribed.contains_key(node)
         };
-        idle(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
+        no_effect(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -508,13 +513,13 @@ impl Verb<Many<String>> for verb::Unsubscribe {
         check_subscribers(whole, by, path)
     }
 
-    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "subscribe", first(run, by));
     }
 
-    fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let is_out = |node: &NodeId| !run.applications.subscribed.contains_key(node);
-        idle(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
+        no_effect(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

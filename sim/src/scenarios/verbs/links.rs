@@ -7,7 +7,7 @@ use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::mentions::link_end;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::text::strict::objects;
@@ -175,8 +175,8 @@ fn links(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, both: bool) -> Ve
 
 /// Reports earlier network faults that had no effect, such as a `cut` during which no message was sent. Only the links
 /// in `changing` are checked. Called just before a scenario step heals or reconfigures those links.
-fn check_earlier_faults(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
-    run.settle(earlier, |needs| match needs {
+fn check_earlier_faults(run: &Runner<'_>, earlier: &mut EffectTracker, changing: &[(NodeId, NodeId)]) {
+    run.check_ended(earlier, |needs| match needs {
         Needs::Links(_, links) => links.iter().any(|link| changing.contains(link)),
         _ => false,
     });
@@ -195,7 +195,7 @@ impl Verb<Cut> for verb::Cut {
         }
     }
 
-    fn idle(cut: &Cut, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(cut: &Cut, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) && (cut.one_way || links.is_cut(other, one));
         let all_cut = pairs(run, &cut.from, &cut.to).into_iter().all(is_cut);
@@ -263,11 +263,11 @@ impl Verb<Link> for verb::Heal {
         false
     }
 
-    fn ends(link: &Link, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(link: &Link, run: &Runner<'_>, earlier: &mut EffectTracker) {
         check_earlier_faults(run, earlier, &links(run, &link.from, &link.to, true));
     }
 
-    fn idle(link: &Link, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(link: &Link, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) || links.is_cut(other, one);
         let any_cut = pairs(run, &link.from, &link.to).into_iter().any(is_cut);
@@ -304,7 +304,7 @@ impl Verb<Between> for verb::Reset {
         ends.try_for_each(|(index, end)| link_end(names, end, &path.key("between").index(index)))
     }
 
-    fn idle(reset: &Between, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(reset: &Between, run: &Runner<'_>) -> Option<String> {
         let (one, other) = (run.who(&reset.between[0])?, run.who(&reset.between[1])?);
         let connected = Between::pairs(run, (one, other))
             .any(|(one, other)| run.world.kernel.network.are_connected(one, other));
@@ -338,11 +338,11 @@ impl Verb<SlowLink> for verb::SlowLink {
         both_sides(names, &link.from, &link.to, path)
     }
 
-    fn ends(link: &SlowLink, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(link: &SlowLink, run: &Runner<'_>, earlier: &mut EffectTracker) {
         check_earlier_faults(run, earlier, &links(run, &link.from, &link.to, !link.one_way));
     }
 
-    fn idle(link: &SlowLink, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(link: &SlowLink, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let (latency, jitter) = (link.latency.map(|span| span.0), link.jitter.map(|span| span.0));
         let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
@@ -401,7 +401,7 @@ impl Verb<DropIdle> for verb::DropIdle {
 impl Runner<'_> {
     /// Adds a line to the story for each dropped connection that a node has just tried to use.
     #[cold]
-    pub(in crate::scenarios) fn tell_dropped_connections(&mut self) {
+    pub(in crate::scenarios) fn report_dropped_connections(&mut self) {
         for (opener, acceptor) in std::mem::take(&mut self.world.kernel.network.idle.newly_dropped) {
             let (opener, acceptor) = (self.world.nodes.name(opener), self.world.nodes.name(acceptor));
             let text = format!(

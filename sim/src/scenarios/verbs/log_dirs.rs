@@ -8,7 +8,7 @@ use crate::scenarios::check::mentions::partition_at;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
 use crate::scenarios::text::aliases::Scope;
@@ -112,14 +112,14 @@ impl Verb<LogDirStep> for verb::LogDir {
         !matches!(step.fault, LogDirFault::Repaired | LogDirFault::Wipe)
     }
 
-    fn ends(step: &LogDirStep, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(step: &LogDirStep, run: &Runner<'_>, earlier: &mut EffectTracker) {
         if !Self::needs_time(step) {
             let of = run.who(&step.at);
-            run.settle(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));
+            run.check_ended(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));
         }
     }
 
-    fn idle(step: &LogDirStep, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(step: &LogDirStep, run: &Runner<'_>) -> Option<String> {
         let node = run.who(&step.at)?;
         let directory = step.directory(node, run).ok()?;
         let is_so = run.world.disk(node).volume_ignores(&directory, step.volume_fault());
@@ -186,7 +186,7 @@ impl Verb<MoveReplica> for verb::MoveReplica {
             .help("move the replica to another broker instead, with `reassign`"))
     }
 
-    fn idle(step: &MoveReplica, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(step: &MoveReplica, run: &Runner<'_>) -> Option<String> {
         let broker = run.world.nodes.broker(run.who(&step.at)?)?;
         let is_there = broker.replica(step.of.0)?.log.log_directory() == step.to;
         let MoveReplica { of: partition, at: broker_name, to: directory, .. } = step;

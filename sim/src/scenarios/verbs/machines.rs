@@ -6,7 +6,7 @@ use crate::scenarios::check::effects::{ALLOW, EffectContext};
 use crate::scenarios::check::mentions::{NodeKinds, factor, role};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Jump, Role};
@@ -59,11 +59,11 @@ impl Verb<SlowCpu> for verb::SlowCpu {
         slow.factor != 1
     }
 
-    fn ends(slow: &SlowCpu, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(slow: &SlowCpu, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "slow_cpu", run.who(&slow.node));
     }
 
-    fn idle(slow: &SlowCpu, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(slow: &SlowCpu, run: &Runner<'_>) -> Option<String> {
         let is_so = run.machine(run.who(&slow.node)?).slow == slow.factor;
         is_so.then(|| {
             format!("the CPU of {node} already runs at the speed that this step sets", node = slow.node)
@@ -120,11 +120,11 @@ impl Verb<SkewClock> for verb::SkewClock {
         role(names, &skew.node, NodeKinds::Processes, &path.key("node"))
     }
 
-    fn ends(skew: &SkewClock, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(skew: &SkewClock, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.undo(earlier, "skew_clock", run.who(&skew.node));
     }
 
-    fn idle(skew: &SkewClock, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(skew: &SkewClock, run: &Runner<'_>) -> Option<String> {
         let is_so = run.machine(run.who(&skew.node)?).clock.skewed_by() == skew.parts_per_million;
         is_so.then(|| {
             format!("the clock of {node} already has the drift that this step sets", node = skew.node)
@@ -160,11 +160,11 @@ impl Verb<Role> for verb::SyncClock {
         false
     }
 
-    fn ends(target: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(target: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
         ["step_clock", "skew_clock"].into_iter().for_each(|verb| run.undo(earlier, verb, run.who(target)));
     }
 
-    fn idle(target: &Role, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(target: &Role, run: &Runner<'_>) -> Option<String> {
         let node = run.who(target)?;
         let is_right = clock_error_ms(run, node) == 0 && run.machine(node).clock.skewed_by() == 0;
         is_right.then(|| format!("the clock of {target} is already correct"))

@@ -8,7 +8,8 @@ use crate::scenarios::check::deployments::Change;
 use crate::scenarios::check::mentions::{NodeKinds, role};
 use crate::scenarios::check::settings::SettingsCheck;
 use crate::scenarios::check::worlds::{Cluster, needs_quorum};
-use crate::scenarios::cluster::{LARGEST_BROKER_ID, MOST_BROKERS, broker_id};
+use crate::scenarios::cluster::broker_id;
+use crate::scenarios::limits::{BROKER_ID, BROKERS};
 use crate::scenarios::names::{BrokerName, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
@@ -56,7 +57,7 @@ impl Verb<AddBroker> for verb::AddBroker {
         let (name, refuse) = (&new.name, |what: String| Err((path.key("name"), Problem::new(what))));
         let Some(id) = broker_id(name).filter(|id| *id >= 0) else {
             return refuse(format!(
-                "`{name}` is not a valid broker name; expected `broker-` and an id from 0 to {LARGEST_BROKER_ID}"
+                "`{name}` is not a valid broker name; expected `broker-` and an id from 0 to {BROKER_ID}"
             ));
         };
         if names.all_brokers().any(|broker| broker.id == id)
@@ -66,8 +67,8 @@ impl Verb<AddBroker> for verb::AddBroker {
                 "another node already has the id {id}; use `restart` to start a broker again"
             ));
         }
-        if names.all_brokers().count() as u64 >= MOST_BROKERS {
-            return refuse(format!("a cluster can have at most {MOST_BROKERS} brokers"));
+        if names.all_brokers().count() as u64 >= BROKERS {
+            return refuse(format!("a cluster can have at most {BROKERS} brokers"));
         }
         let rack = new.settings.get("broker.rack").cloned().flatten();
         names.racks.extend(rack.map(|Setting(rack)| (name.clone(), rack.trim().to_owned())));
@@ -113,12 +114,12 @@ impl Verb<AddBroker> for verb::AddBroker {
 }
 
 fn id_of(broker: &Role, run: &Runner<'_>) -> Option<BrokerId> {
-    run.look().broker_id(run.who(broker)?)
+    run.observed().broker_id(run.who(broker)?)
 }
 
 fn partitions_on(broker: BrokerId, run: &Runner<'_>) -> Vec<TopicPartition> {
     let all = run.world.nodes.control_plane().partitions().into_iter();
-    all.filter(|partition| run.look().assigned(*partition).contains(&broker)).collect()
+    all.filter(|partition| run.observed().assigned(*partition).contains(&broker)).collect()
 }
 
 /// Replaces a broker in each of its partitions. The replacement is a running broker, if possible in a rack that the
@@ -127,19 +128,19 @@ fn assignments_without(
     drained: BrokerId,
     run: &Runner<'_>,
 ) -> Result<BTreeMap<TopicPartition, Vec<BrokerId>>, Problem> {
-    let look = run.look();
+    let observed = run.observed();
     let rack = |id: BrokerId| {
         let name = format!("broker-{id}");
         run.ready.names.racks.iter().find(|(broker, _)| *broker == name).map(|(_, rack)| rack)
     };
     let running = run.world.nodes.brokers().map(|(_, broker)| broker.id());
     let mut loads: BTreeMap<BrokerId, usize> = running
-        .filter(|id| *id != drained && look.is_registered(*id))
+        .filter(|id| *id != drained && observed.is_registered(*id))
         .map(|id| (id, partitions_on(id, run).len()))
         .collect();
     let mut assignments = BTreeMap::new();
     for partition in partitions_on(drained, run) {
-        let replicas = look.assigned(partition);
+        let replicas = observed.assigned(partition);
         let shares_rack = |id| replicas.iter().any(|other| *other != drained && rack(*other) == rack(id));
         let free = loads.iter_mut().filter(|(id, _)| !replicas.contains(id));
         let Some((new, load)) = free.min_by_key(|(id, load)| (shares_rack(**id), **load)) else {
@@ -166,13 +167,13 @@ impl Verb<Role> for verb::DrainBroker {
         false
     }
 
-    fn idle(broker: &Role, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(broker: &Role, run: &Runner<'_>) -> Option<String> {
         partitions_on(id_of(broker, run)?, run).is_empty().then(|| format!("{broker} has no replicas"))
     }
 
     fn act(broker: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, name) = run.find(broker, &at.argument)?;
-        let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
+        let id = run.observed().broker_id(node).unwrap_or(BrokerId::NONE);
         let assignments =
             assignments_without(id, run).map_err(|problem| Stop::Bad((at.argument.clone(), problem)))?;
         run.heading(&format!(
@@ -198,7 +199,7 @@ impl Verb<Role> for verb::UnregisterBroker {
 
     fn act(broker: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, name) = run.find(broker, &at.argument)?;
-        let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
+        let id = run.observed().broker_id(node).unwrap_or(BrokerId::NONE);
         let command = NodeCommand::UnregisterBroker(id);
         run.order(&format!("unregister {name}"), command, None, at)
     }

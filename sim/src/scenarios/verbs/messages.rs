@@ -7,7 +7,7 @@ use crate::scenarios::check::mentions::link_end;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::text::strict::objects;
@@ -285,13 +285,13 @@ impl Verb<String> for verb::Release {
         false
     }
 
-    fn ends(name: &String, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(name: &String, run: &Runner<'_>, earlier: &mut EffectTracker) {
         let rules = run.message_rules.iter().filter(|(own, _)| is_released_by(name, own.as_deref()));
         let rules: Vec<MessageRuleId> = rules.map(|(_, rule)| *rule).collect();
-        run.settle(earlier, |needs| matches!(needs, Needs::Message(rule) if rules.contains(rule)));
+        run.check_ended(earlier, |needs| matches!(needs, Needs::Message(rule) if rules.contains(rule)));
     }
 
-    fn idle(name: &String, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(name: &String, run: &Runner<'_>) -> Option<String> {
         let nothing = !run.message_rules.iter().any(|(own, _)| is_released_by(name, own.as_deref()));
         nothing.then(|| {
             "nothing to release: no matching `hold`, `delay` or `drop` step is active at this point"

@@ -40,7 +40,7 @@ use super::check::worlds::Cluster;
 use super::condition::{Condition, TransactionStateWord};
 use super::names::Names;
 use super::problem::Problem;
-use super::run::{At, InVain, Needs, Runner, Stop};
+use super::run::{At, EffectTracker, Needs, Runner, Stop};
 use super::source::{Found, Path};
 use super::step::{Sentence, may_miss_beside};
 use super::words::{Jump, Many, Partition, Role, Span, Table};
@@ -127,11 +127,11 @@ pub(in crate::scenarios) trait Verb<Argument> {
     /// Checks whether the fault that this scenario step ends had any effect. For example, a `heal` step checks the
     /// network `cut` that it ends. A fault that had no effect is added to `earlier`. Called just before the step is
     /// executed.
-    fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut InVain) {}
+    fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut EffectTracker) {}
 
     /// Detects a scenario step that would change nothing if executed now, for example because the cluster is already in
     /// the requested state. Returns the reason as a message, or `None` if the step would change something.
-    fn idle(argument: &Argument, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(argument: &Argument, run: &Runner<'_>) -> Option<String> {
         None
     }
 
@@ -244,15 +244,15 @@ macro_rules! verbs {
                 })
             }
 
-            pub(in crate::scenarios) fn ends(&self, run: &Runner<'_>, earlier: &mut InVain) {
+            pub(in crate::scenarios) fn ends(&self, run: &Runner<'_>, earlier: &mut EffectTracker) {
                 with_verb!(self, [$($verb)*], |V, argument| {
                     V::ends(argument, run, earlier)
                 })
             }
 
-            pub(in crate::scenarios) fn idle(&self, run: &Runner<'_>) -> Option<String> {
+            pub(in crate::scenarios) fn no_effect(&self, run: &Runner<'_>) -> Option<String> {
                 with_verb!(self, [$($verb)*], |V, argument| {
-                    V::idle(argument, run)
+                    V::no_effect(argument, run)
                 })
             }
 

@@ -5,8 +5,9 @@ use crate::scenarios::check::mentions::{partition_at, partitions, sentence, topi
 use crate::scenarios::check::settings::SettingsCheck;
 use crate::scenarios::check::size::Size;
 use crate::scenarios::check::worlds::{Cluster, needs_zookeeper};
-use crate::scenarios::cluster::{MOST_PARTITIONS, TopicSpec};
+use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::eras::of_node;
+use crate::scenarios::limits::PARTITIONS;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::boot::create_topic;
@@ -216,8 +217,8 @@ impl Verb<AddPartitions> for verb::AddPartitions {
             return known_error(error, &path.key("refused"));
         }
         topic(names, &add.topic, &path.key("topic"))?;
-        if !(1..=MOST_PARTITIONS).contains(&add.partitions) {
-            let problem = Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions"));
+        if !(1..=PARTITIONS).contains(&add.partitions) {
+            let problem = Problem::new(format!("a topic must have 1 to {PARTITIONS} partitions"));
             return Err((path.key("partitions"), problem));
         }
         let mut lists = add.assignment.iter().flatten().enumerate();
@@ -295,7 +296,7 @@ impl Verb<SetTopic> for verb::Set {
         Ok(())
     }
 
-    fn idle(set: &SetTopic, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(set: &SetTopic, run: &Runner<'_>) -> Option<String> {
         has_settings(run, set).then(|| format!("topic {topic} already has these settings", topic = set.topic))
     }
 
@@ -349,10 +350,10 @@ impl Verb<DeleteRecords> for verb::DeleteRecords {
         partition_at(names, delete.of.0, &path.key("of"))
     }
 
-    fn idle(delete: &DeleteRecords, run: &Runner<'_>) -> Option<String> {
-        let (partition, look) = (delete.of.0, run.look());
-        let leader = look.leader(partition).and_then(|leader| run.world.nodes.broker_node(leader))?;
-        let view = look.replica(leader, partition).filter(|_| delete.refused.is_none())?;
+    fn no_effect(delete: &DeleteRecords, run: &Runner<'_>) -> Option<String> {
+        let (partition, observed) = (delete.of.0, run.observed());
+        let leader = observed.leader(partition).and_then(|leader| run.world.nodes.broker_node(leader))?;
+        let view = observed.replica(leader, partition).filter(|_| delete.refused.is_none())?;
         let before = if delete.before == -1 { view.high_watermark } else { Offset(delete.before) };
         let start = view.log.start_offset();
         (before <= start).then(|| format!("the log start offset of {partition} is already {start}"))
@@ -375,14 +376,15 @@ impl Verb<Many<Partition>> for verb::ElectPreferred {
         partitions(names, of, path)
     }
 
-    fn idle(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
         let rule = run.era.rules.preferred_election;
         let elects_again = rule.elects_the_leader_again() && !rule.leaves_out(true);
         // A reassignment in progress may change which replica is preferred. During a reassignment, the election is
         // therefore never reported as having no effect.
         let moves = run.world.nodes.control_plane().is_moving();
-        let look = run.look();
-        let leads = |Partition(of): &Partition| look.leader(*of).as_ref() == look.assigned(*of).first();
+        let observed = run.observed();
+        let leads =
+            |Partition(of): &Partition| observed.leader(*of).as_ref() == observed.assigned(*of).first();
         let all_lead = !elects_again && !moves && of.0.iter().all(leads);
         all_lead.then(|| "the preferred replica is already the leader".to_owned())
     }
@@ -418,10 +420,10 @@ impl Verb<Table<Vec<i32>>> for verb::Reassign {
         Ok(())
     }
 
-    fn idle(table: &Table<Vec<i32>>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(table: &Table<Vec<i32>>, run: &Runner<'_>) -> Option<String> {
         let is_there = |(of, target): (TopicPartition, Vec<BrokerId>)| {
             let assigned = run.world.nodes.control_plane().assigned(of);
-            run.look().assigned(of) == target && assigned.iter().all(|one| target.contains(one))
+            run.observed().assigned(of) == target && assigned.iter().all(|one| target.contains(one))
         };
         targets(table)
             .all(is_there)

@@ -6,7 +6,7 @@ use crate::scenarios::check::mentions::{NodeKinds, role};
 use crate::scenarios::check::worlds::{Cluster, needs_zookeeper};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::words::Role;
 use kafka::command::NodeCommand;
@@ -19,7 +19,7 @@ impl Verb<Role> for verb::Kill {
         role(names, whom, NodeKinds::Processes, path)
     }
 
-    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.who(whom).into_iter().for_each(|node| earlier.stops(node, run.world.now(), true));
     }
 
@@ -36,7 +36,7 @@ impl Verb<Role> for verb::Restart {
         role(names, whom, NodeKinds::Processes, path)
     }
 
-    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.who(whom).into_iter().for_each(|node| earlier.goes_on(node, run.world.now()));
     }
 
@@ -72,7 +72,7 @@ impl Verb<Role> for verb::Pause {
         }
     }
 
-    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
         run.who(whom).into_iter().for_each(|node| earlier.stops(node, run.world.now(), false));
     }
 
@@ -97,7 +97,7 @@ impl Verb<Role> for verb::Resume {
         false
     }
 
-    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
         let Some(node) = run.who(whom) else { return };
         earlier.goes_on(node, run.world.now());
         run.undo(earlier, "pause", Some(node));
@@ -137,7 +137,7 @@ impl Verb<Role> for verb::Shutdown {
 /// already expired. Returns `None` for any other broker.
 fn has_no_session(target: &Role, run: &Runner<'_>) -> Option<String> {
     let node = run.who(target)?;
-    let is_known = run.look().broker_id(node).is_some_and(|broker| run.look().is_registered(broker));
+    let is_known = run.observed().broker_id(node).is_some_and(|broker| run.observed().is_registered(broker));
     let is_down = run.world.nodes.slot(node).status == Status::Down;
     (is_down && !is_known).then(|| format!("{target} is down and its broker session has already expired"))
 }
@@ -147,7 +147,7 @@ impl Verb<Role> for verb::Fence {
         role(names, whom, NodeKinds::Brokers, path)
     }
 
-    fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let nodes = &run.world.nodes;
         if !nodes.has_zookeeper() && nodes.active_controller().is_none() {
             return Some("there is no active controller to fence the broker at this point".to_owned());
@@ -190,7 +190,7 @@ impl Verb<Role> for verb::ExpireSession {
         needs_zookeeper(cluster, "use `fence`, which works with both ZooKeeper and KRaft")
     }
 
-    fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(whom: &Role, run: &Runner<'_>) -> Option<String> {
         has_no_session(whom, run)
     }
 

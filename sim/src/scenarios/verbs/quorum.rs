@@ -141,7 +141,7 @@ impl Verb<SetFeature> for verb::SetFeature {
         )
     }
 
-    fn idle(set: &SetFeature, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(set: &SetFeature, run: &Runner<'_>) -> Option<String> {
         let is = super::admin::committed(run)?.features.get(set.feature.as_str()).copied();
         let is_so =
             set.refused.is_none() && is.is_some() && is == features::parse(&set.feature, &set.level.0);
@@ -189,7 +189,7 @@ impl Verb<ChangeVoter> for verb::AddVoter {
 
     fn act(change: &ChangeVoter, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, controller) = run.find(&change.controller, &at.argument.key("controller"))?;
-        let voter = run.look().as_voter(node);
+        let voter = run.observed().as_voter(node);
         run.order(
             &format!("add {controller} as a voter"),
             NodeCommand::AddVoter(voter),
@@ -210,8 +210,8 @@ impl Verb<ChangeVoter> for verb::RemoveVoter {
 
     fn act(change: &ChangeVoter, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, controller) = run.find(&change.controller, &at.argument.key("controller"))?;
-        let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
-        let command = NodeCommand::RemoveVoter(id, run.look().listed_directory(id));
+        let id = run.observed().broker_id(node).unwrap_or(BrokerId::NONE);
+        let command = NodeCommand::RemoveVoter(id, run.observed().listed_directory(id));
         run.order(&format!("remove {controller} from the voters"), command, change.refused(run), at)
     }
 }

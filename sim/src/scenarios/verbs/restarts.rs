@@ -11,7 +11,7 @@ use crate::scenarios::eras::has_quorum;
 use crate::scenarios::names::Names;
 use crate::scenarios::plan::plan;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{At, InVain, Needs, Runner, Stop};
+use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Role, Setting, Span, Table};
@@ -177,7 +177,7 @@ impl Verb<RestartWith> for verb::RestartWith {
         check_change(&nodes, restart.change(), check, path)
     }
 
-    fn ends(restart: &RestartWith, run: &Runner<'_>, earlier: &mut InVain) {
+    fn ends(restart: &RestartWith, run: &Runner<'_>, earlier: &mut EffectTracker) {
         verb::Restart::ends(&restart.node, run, earlier);
     }
 
@@ -212,7 +212,7 @@ impl RollingRestart {
         };
         let is_active = |node: &NodeId| {
             let is_client = run.ready.names.client(run.world.nodes.name(*node)).is_some();
-            run.look().runs(*node) && (!is_client || run.applications.subscribed.contains_key(node))
+            run.observed().runs(*node) && (!is_client || run.applications.subscribed.contains_key(node))
         };
         Ok(all.iter().filter_map(|role| run.who(role)).filter(is_active).collect())
     }
@@ -222,11 +222,11 @@ impl RollingRestart {
         let (stopped, within) = (format!("{name} has stopped"), self.within.map_or(WITHIN, |span| span.0));
         if run.ready.names.client(&name).is_none() {
             verb::Shutdown::act(&Role::Node(name), run, at)?;
-            return run.check_until((&stopped, within), at, &|run| !run.look().runs(node));
+            return run.check_until((&stopped, within), at, &|run| !run.observed().runs(node));
         }
         run.heading(&format!("stop {name} cleanly: it finishes its records, and closes the consumer"));
         run.applications.away.insert(node);
-        run.tell(node, MemberCommand::Poll(false));
+        run.command_member(node, MemberCommand::Poll(false));
         run.check_until((&stopped, within), at, &|run| {
             let application = run.world.nodes.member(node).map(|member| &member.application);
             let is_idle = application.is_none_or(|it| {
@@ -234,7 +234,7 @@ impl RollingRestart {
             });
             is_idle && !run.is_in_transaction(node)
         })?;
-        run.tell(node, MemberCommand::Close);
+        run.command_member(node, MemberCommand::Close);
         run.check_until((&stopped, within), at, &|run| {
             run.world.nodes.member(node).is_none_or(|it| it.is_closed())
         })?;
@@ -250,9 +250,9 @@ impl RollingRestart {
         let committed = nodes.agreed.as_ref().map_or(Offset::ZERO, |agreed| agreed.committed_to());
         let name = nodes.name(node).to_owned();
         let within = self.within.map_or(WITHIN, |span| span.0);
-        let is_over = |run: &Runner<'_>| !run.look().runs(node) || has_caught_up(node, committed, run);
+        let is_over = |run: &Runner<'_>| !run.observed().runs(node) || has_caught_up(node, committed, run);
         run.check_until((&format!("{name} has caught up"), within), at, &is_over)?;
-        match run.look().runs(node) {
+        match run.observed().runs(node) {
             true => Ok(()),
             false => Err(run.unmet(
                 format!("the rolling restart cannot continue, because {name} has exited"),
@@ -265,10 +265,10 @@ impl RollingRestart {
 
 /// Returns whether a restarted node does its work again. A controller must have the metadata up to `committed`.
 fn has_caught_up(node: NodeId, committed: Offset, run: &Runner<'_>) -> bool {
-    let (nodes, look) = (&run.world.nodes, run.look());
+    let (nodes, observed) = (&run.world.nodes, run.observed());
     if run.ready.names.client(nodes.name(node)).is_some() {
         return nodes.member(node).is_some_and(|member| {
-            let group = look.group(member.membership.group());
+            let group = observed.group(member.membership.group());
             member.membership.is_settled()
                 && group.is_some_and(|(_, group)| group.state == GroupState::Stable)
         });
@@ -278,10 +278,11 @@ fn has_caught_up(node: NodeId, committed: Offset, run: &Runner<'_>) -> bool {
     });
     let is_in_sync = nodes.broker(node).is_none_or(|broker| {
         let (id, mut partitions) = (broker.id(), nodes.control_plane().partitions().into_iter());
-        let is_in_isr = |partition| look.state(partition).is_some_and(|(state, _)| state.isr.contains(&id));
+        let is_in_isr =
+            |partition| observed.state(partition).is_some_and(|(state, _)| state.isr.contains(&id));
         broker.is_serving()
-            && look.is_registered(id)
-            && partitions.all(|partition| !look.assigned(partition).contains(&id) || is_in_isr(partition))
+            && observed.is_registered(id)
+            && partitions.all(|partition| !observed.assigned(partition).contains(&id) || is_in_isr(partition))
     });
     has_metadata && is_in_sync
 }
@@ -314,7 +315,7 @@ impl Verb<RollingRestart> for verb::RollingRestart {
         false
     }
 
-    fn idle(roll: &RollingRestart, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(roll: &RollingRestart, run: &Runner<'_>) -> Option<String> {
         let is_empty = roll.nodes(run, &Path::default()).is_ok_and(|nodes| nodes.is_empty());
         is_empty.then(|| match roll.of.to_string().as_str() {
             "controllers" => "the cluster has no separate controller that is running".to_owned(),

@@ -132,11 +132,11 @@ impl Verb<Throttle> for verb::Throttle {
         step.reassign.iter().try_for_each(|table| verb::Reassign::check(table, names, &path.key("reassign")))
     }
 
-    fn idle(step: &Throttle, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(step: &Throttle, run: &Runner<'_>) -> Option<String> {
         if let Some(table) = &step.reassign {
             let adds_nothing = moves(step, run).values().all(|replicas| replicas.destinations.is_empty());
             let why = "the reassignment adds no replica, so there is no traffic to throttle";
-            return verb::Reassign::idle(table, run).or_else(|| adds_nothing.then(|| why.to_owned()));
+            return verb::Reassign::no_effect(table, run).or_else(|| adds_nothing.then(|| why.to_owned()));
         }
         if moves(step, run).is_empty() {
             return Some(
@@ -168,11 +168,11 @@ fn in_progress(run: &Runner<'_>) -> Vec<String> {
 /// Returns the commands that remove the throttles of a reassignment (`clearAllThrottles`). They remove the rates of all
 /// live brokers and of the partitions' replicas, and the replica lists of the partitions' topics.
 fn removal_commands(of: &Many<Partition>, run: &Runner<'_>) -> Vec<NodeCommand> {
-    let look = run.look();
+    let observed = run.observed();
     let is_replica =
-        |broker| of.0.iter().any(|Partition(partition)| look.assigned(*partition).contains(&broker));
+        |broker| of.0.iter().any(|Partition(partition)| observed.assigned(*partition).contains(&broker));
     let brokers = run.world.nodes.broker_nodes().map(|(broker, _)| broker);
-    let brokers = brokers.filter(|broker| look.is_registered(*broker) || is_replica(*broker));
+    let brokers = brokers.filter(|broker| observed.is_registered(*broker) || is_replica(*broker));
     let topics: BTreeSet<Topic> = of.0.iter().map(|Partition(partition)| partition.topic).collect();
     let lists = topics.into_iter().filter_map(|topic| set_replicas(run, topic, |_| None));
     brokers.filter_map(|broker| set_rates(run, broker, None)).chain(lists).collect()
@@ -183,7 +183,7 @@ impl Verb<Many<Partition>> for verb::VerifyReassignment {
         partitions(names, of, path)
     }
 
-    fn idle(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
+    fn no_effect(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
         (in_progress(run).is_empty() && removal_commands(of, run).is_empty())
             .then(|| "no reassignment is in progress, and there is no throttle to remove".to_owned())
     }

@@ -97,9 +97,9 @@ impl Verb<Partition> for verb::AbortTransaction {
         has_tool(cluster)
     }
 
-    fn idle(of: &Partition, run: &Runner<'_>) -> Option<String> {
-        let leader = run.look().leader(of.0).and_then(|leader| run.world.nodes.broker_node(leader))?;
-        let view = run.look().replica(leader, of.0)?;
+    fn no_effect(of: &Partition, run: &Runner<'_>) -> Option<String> {
+        let leader = run.observed().leader(of.0).and_then(|leader| run.world.nodes.broker_node(leader))?;
+        let view = run.observed().replica(leader, of.0)?;
         view.log
             .open_transactions()
             .next()

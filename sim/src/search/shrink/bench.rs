@@ -235,7 +235,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     }
 
     fn fixed(&self, case: &Case) -> Option<Case> {
-        self.reason.cure()?.applied_to(case)
+        self.reason.fix()?.applied_to(case)
     }
 
     /// Runs a test case. If the case begins with the same steps as the earlier run `past`, those steps are not
@@ -287,7 +287,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         }
         let violation =
             gone.result.violations.iter().find(|violation| violation.property == self.failure.name());
-        let mut known = self.reason.cure().into_iter().flat_map(|cure| &cure.known);
+        let mut known = self.reason.fix().into_iter().flat_map(|fix| &fix.known);
         if !known.all(|flaw| flaw.is_shown_by(&case, violation, self.budget)) {
             return None;
         }

@@ -12,12 +12,12 @@ use crate::scenarios::condition::{
     Condition, ControllerIs, IsrIs, LeaderIs, Presence, ReplicaIs, SessionIs, StateIs,
 };
 use crate::scenarios::file::Scenario;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::run::Fork;
 use crate::scenarios::step::{RunUntil, Step, When};
 use crate::scenarios::words::{Many, Partition, Role};
 use crate::search::why::case::era_of;
-use kafka::broker::view::Role as ReplicaRole;
+use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::ids::TopicPartition;
 
 /// Tries to replace each scenario step that waits for a fixed duration (`run_for`) with a step that waits for a
@@ -164,7 +164,7 @@ fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Conditi
 /// Returns conditions that a scenario step could wait for instead of a fixed duration, such as "a record is
 /// acknowledged". All are true in the saved simulation state `now`. The most readable conditions come first.
 fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> Vec<Condition> {
-    let look = Look(&now.world);
+    let observed = ClusterView(&now.world);
     let nodes = &now.world.nodes;
     let values: Vec<&String> = values.into_iter().collect();
     let mut all = Vec::new();
@@ -173,7 +173,7 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
     let name = |node| Role::Node(nodes.name(node).to_owned());
     for partition in &partitions {
         let of = Partition(*partition);
-        let Some((state, _)) = look.state(*partition) else { continue };
+        let Some((state, _)) = observed.state(*partition) else { continue };
         let leader = nodes.broker_node(state.leader).map(name);
         if let Some(leader) = leader {
             all.push(Condition::Leader(LeaderIs { of, is: Some(leader), epoch: None }));
@@ -194,14 +194,14 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
         all.push(Condition::State(StateIs { leader_epoch: Some(state.leader_epoch.0), ..bare }));
     }
     for (broker, node) in nodes.broker_nodes() {
-        let is = if look.is_registered(broker) { Presence::There } else { Presence::Gone };
+        let is = if observed.is_registered(broker) { Presence::There } else { Presence::Gone };
         all.push(Condition::SessionOf(SessionIs { node: name(node), is }));
     }
     for partition in &partitions {
         let of = Partition(*partition);
-        for broker in look.assigned(*partition) {
+        for broker in observed.assigned(*partition) {
             let Some(node) = nodes.broker_node(*broker) else { continue };
-            let Some(view) = look.replica(node, *partition) else { continue };
+            let Some(view) = observed.replica(node, *partition) else { continue };
             let bare = ReplicaIs::any(name(node), of);
             let replica = |change: &dyn Fn(&mut ReplicaIs)| {
                 let mut is = bare.clone();
@@ -222,7 +222,7 @@ fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> V
             all.push(replica(&|is| is.leader_epoch = Some(view.leader_epoch.0)));
         }
     }
-    if let (Some(broker), Some(epoch)) = look.controller() {
+    if let (Some(broker), Some(epoch)) = observed.controller() {
         let is = nodes.broker_node(broker).map(name);
         all.push(Condition::Controller(ControllerIs { is, epoch: None }));
         all.push(Condition::Controller(ControllerIs { is: None, epoch: Some(epoch.0) }));
@@ -248,7 +248,7 @@ mod tests {
         let case = Case::of(&serde_json::from_str(text).unwrap(), &Era::parse("4.4").unwrap(), 0);
         let gone = case.run(Going { keep: Keep::Steps, ..Going::default() }).unwrap();
         let end = gone.forks.last().unwrap();
-        assert!(Look(&end.world).state(TopicPartition::new("t", 0)).unwrap().0.isr.is_empty());
+        assert!(ClusterView(&end.world).state(TopicPartition::new("t", 0)).unwrap().0.isr.is_empty());
         let all = conditions([], end);
         let written = serde_json::to_string(&all).unwrap();
         assert_eq!(serde_json::from_str::<Vec<Condition>>(&written).unwrap(), all);

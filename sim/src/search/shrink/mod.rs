@@ -1,8 +1,8 @@
 //! The shrinker reduces a failing scenario to the smallest one that fails in the same way and for the same reason. It
 //! repeatedly runs simplified copies of the scenario, called candidates.
 //!
-//! 1. [`crate::search::why::search`] finds the cause of the failure. The cause is a known Kafka bug, or a behaviour that a
-//!    later release fixes. Every candidate must fail for the same cause, which [`mod@bench`] checks.
+//! 1. [`crate::search::why::search`] finds the cause of the failure. The cause is a known Kafka bug, or a behaviour
+//!    that a later release fixes. Every candidate must fail for the same cause, which [`mod@bench`] checks.
 //! 2. [`reduce`] removes parts of the scenario, large ones first, until nothing more can be removed. A step that can no
 //!    longer be executed is skipped and then dropped. The parts are:
 //!    - the steps after the failure, and chunks of other [`steps`]
@@ -207,9 +207,9 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
     let last_copy = failure.last_copy(&gone.result);
     let fails_by = [failure.name()];
     let search = Search::new(case, &fails_by, &names, budget);
-    let cure = search.cure();
-    let support = cure.as_ref().and_then(|cure| search.support(cure));
-    let reason = cure.map_or(Reason::Unattributed(last_copy), Reason::MendedBy);
+    let fix = search.fix();
+    let support = fix.as_ref().and_then(|fix| search.support(fix));
+    let reason = fix.map_or(Reason::Unattributed(last_copy), Reason::MendedBy);
     Ok(Diagnosis { failure, reason, support, events: gone.result.events })
 }
 
@@ -230,7 +230,7 @@ pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Pro
     reduce::all(&mut bench);
     // If the cause of the failure was not found before shrinking, search again with the shrunk scenario. It often fails
     // reliably even if the original scenario failed for too few seeds to identify a cause.
-    if bench.reason.cure().is_none() && !bench.stopped {
+    if bench.reason.fix().is_none() && !bench.stopped {
         bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
     }
     bench.say("running the shrunk scenario in all releases and with other seeds");

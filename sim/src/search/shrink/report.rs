@@ -124,19 +124,19 @@ fn without_times(text: &str) -> String {
 /// and one describes the outcome. Their text comes from the printed event log of the failing run.
 fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     let only_here = |text: String| Sentence::InEra(Table(vec![(name_of(release), text)]));
-    let decided = slice.told.iter().find(|told| told.part == Part::Removal && told.decided.is_some());
-    let decided = decided.or_else(|| slice.told.iter().find(|told| told.part == Part::Removal));
+    let decided = slice.told.iter().find(|one| one.part == Part::Removal && one.decided.is_some());
+    let decided = decided.or_else(|| slice.told.iter().find(|one| one.part == Part::Removal));
     let end = slice.report.last().map(|line| without_times(line));
     if let Some(end) = end {
         scenario.steps.push(Step::Say(only_here(end)));
     }
-    if let Some(told) = decided {
+    if let Some(selected) = decided {
         // `told` is the event that caused the failure by removing a copy of a record. Describe it in a `say` step,
         // which prints a remark. Insert that step before the first step that starts after the event.
-        let after = slice.entries.iter().position(|entries| *entries > told.entry);
+        let after = slice.entries.iter().position(|entries| *entries > selected.entry);
         let place = after.unwrap_or(slice.entries.len() - 1).min(scenario.steps.len());
-        let text = without_times(&format!("{} {}.", told.who, told.text.trim_end_matches('.')));
-        let rule = told.decided.map_or(String::new(), |rule| {
+        let text = without_times(&format!("{} {}.", selected.who, selected.text.trim_end_matches('.')));
+        let rule = selected.decided.map_or(String::new(), |rule| {
             format!(
                 " In this Kafka release, the simulator's rule `{rule_name}` has the value {value}.",
                 rule_name = rule.rule,
@@ -173,7 +173,7 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
         scenario.read.extend(change.source.split(", ").filter(|source| is_number(source)).map(str::to_owned));
         scenario.read.push(change.rule.to_owned());
     }
-    let known = reason.cure().into_iter().flat_map(|cure| &cure.known);
+    let known = reason.fix().into_iter().flat_map(|fix| &fix.known);
     scenario.read.extend(known.map(|known| known.source.to_owned()));
     scenario.lesson = changes.first().map(|change| {
         format!(
@@ -258,17 +258,17 @@ fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, executor: &C) ->
     let outcomes = outcomes(scenario, &all, executor);
     let known: Vec<(Release, Verdict)> =
         all.into_iter().zip(outcomes).filter_map(|(release, outcome)| Some((release, outcome?))).collect();
-    let mut told = Vec::new();
+    let mut selected = Vec::new();
     for (index, (release, own)) in known.iter().enumerate() {
         let differs = |other: Option<&(Release, Verdict)>| other.is_some_and(|(_, other)| other != own);
         let before = index.checked_sub(1).and_then(|before| known.get(before));
         let boundary = differs(before) || differs(known.get(index + 1));
         if boundary || index + 1 == known.len() || *release == failing {
-            told.push((name_of(*release), own.clone()));
+            selected.push((name_of(*release), own.clone()));
         }
     }
-    told.sort_by_key(|(name, _)| *name != name_of(failing));
-    told
+    selected.sort_by_key(|(name, _)| *name != name_of(failing));
+    selected
 }
 
 /// Runs the shrunk scenario with many seeds in the Kafka release `failing`, and returns how many of those runs fail as

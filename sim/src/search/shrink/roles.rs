@@ -5,7 +5,7 @@ use super::Executor;
 use super::bench::Bench;
 use super::waits::best;
 use crate::scenarios::file::Scenario;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::run::Fork;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Role;
@@ -47,9 +47,9 @@ fn role_of(step: &mut Step) -> Option<&mut Role> {
 /// scenario step can use any of them instead of the node's name. Partition leader roles are listed before the
 /// controller role.
 fn roles(name: &str, now: &Fork) -> Vec<Role> {
-    let look = Look(&now.world);
+    let observed = ClusterView(&now.world);
     let Some(node) = now.world.nodes.find(name) else { return Vec::new() };
     let leads = now.world.nodes.control_plane().partitions().into_iter().map(Role::Leader);
     let all = leads.chain([Role::Controller]);
-    all.filter(|role| look.find(role).is_ok_and(|found| found == node)).collect()
+    all.filter(|role| observed.find(role).is_ok_and(|found| found == node)).collect()
 }

@@ -1,4 +1,4 @@
-//! Finds the causes of a failing random test run, by calling [`super::search`] for every violated property. A failure
+//! Finds the causes of a failing trial, by calling [`super::search`] for every violated property. A failure
 //! for which no cause is found is called *unattributed*.
 //!
 //! The most severe failure is analysed first. Its fix may also prevent other violations. Those count as consequences of
@@ -88,12 +88,12 @@ pub(crate) fn causes_within(
         searches += 1;
         let search = Search::new(&base, &left, judge, BUDGET);
         search.events_left.set(*events_left);
-        let cure = (searches <= ROUNDS).then(|| search.cure()).flatten();
+        let fix = (searches <= ROUNDS).then(|| search.fix()).flatten();
         *events_left = search.events_left.replace(u64::MAX);
         if *events_left == 0 {
             return None;
         }
-        let Some(cure) = cure else {
+        let Some(fix) = fix else {
             let first = fails_by.iter().copied().find(|name| left.contains(name)).unwrap_or(left[0]);
             if first == left[0] {
                 all.0.push(Explained { fails_by: left.clone(), causes: Vec::new(), alike: search.alike() });
@@ -103,16 +103,16 @@ pub(crate) fn causes_within(
             }
             continue;
         };
-        let fixed = cure.applied_to(&base).expect("the fix has already been applied to this test case");
+        let fixed = fix.applied_to(&base).expect("the fix has already been applied to this test case");
         let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
         // Find the failures that still occur with the fix. Even the fixed failure can be among them, because a
         // different bug may violate the same property much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
-        let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);
-        let alike = search.support(&cure).map_or(0, |support| support.without_fix);
+        let (consequences, unrelated) = consequences(&base, left[0], &fix, gone);
+        let alike = search.support(&fix).map_or(0, |support| support.without_fix);
         let fails_by = [left[0]].into_iter().chain(consequences).collect();
-        let explained = Explained { fails_by, causes: cure.causes(), alike };
+        let explained = Explained { fails_by, causes: fix.causes(), alike };
         match all.0.iter_mut().find(|earlier| earlier.causes == explained.causes) {
             Some(earlier) => earlier.fails_by.extend(explained.fails_by),
             None => all.0.push(explained),
@@ -128,7 +128,7 @@ pub(crate) fn causes_within(
 fn consequences(
     case: &Case,
     strongest: &str,
-    cure: &FixingChanges,
+    fix: &FixingChanges,
     gone: Vec<&'static str>,
 ) -> (Vec<&'static str>, Vec<&'static str>) {
     let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();
@@ -137,8 +137,8 @@ fn consequences(
         violations.iter().filter(|own| own.property == name).map(|own| own.partition).collect()
     };
     let affected = partitions(strongest);
-    let rules = cure.rules.iter().map(|change| change.subject());
-    let subjects: Vec<_> = rules.chain(cure.known.iter().map(|known| known.subject)).collect();
+    let rules = fix.rules.iter().map(|change| change.subject());
+    let subjects: Vec<_> = rules.chain(fix.known.iter().map(|known| known.subject)).collect();
     gone.into_iter().partition(|name| {
         let can_follow =
             subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));

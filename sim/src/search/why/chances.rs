@@ -61,8 +61,8 @@ pub fn chances<C: Executor>(
     // Estimate the probability of the failure only for points after cluster startup, because the printed report omits
     // the events of the startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
-    let told = first.result.events - from;
-    let every = (told / moments.max(1)).max(1);
+    let events_after_start = first.result.events - from;
+    let every = (events_after_start / moments.max(1)).max(1);
     let going = Going { forgiving: true, budget, keep: Keep::Events(every), ..Going::default() };
     let forks = go(&ready, era_of(&ready), case.seed, going).forks;
     let forks: Vec<Fork> = forks.into_iter().filter(|fork| fork.world.events() >= from).collect();

@@ -83,7 +83,7 @@ pub fn later(case: &Case) -> Vec<Change> {
     let own = rules_of(case).values();
     let mut changes: Vec<Change> = Vec::new();
     let never_asked = if has_quorum(case) { Vec::new() } else { quorum::names() };
-    for release in rungs(case) {
+    for release in later_releases(case) {
         for ((rule, from), (_, to)) in own.iter().zip(Rules::of(release).values()) {
             if *from == to
                 || never_asked.contains(rule)
@@ -116,7 +116,7 @@ pub(super) fn has_quorum(case: &Case) -> bool {
 
 /// Returns the test case's release and all later ones, in order. For a ZooKeeper cluster, only releases that support
 /// ZooKeeper.
-pub fn rungs(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
+pub fn later_releases(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
     let (from, has_quorum) = (case.release, has_quorum(case));
     let later = can_run().skip_while(move |release| *release != from);
     later.filter(move |release| has_quorum || Era::of(*release).has_zookeeper())
@@ -129,7 +129,7 @@ pub fn overrides(changes: &[Change]) -> Vec<Override> {
 
 /// Returns the Kafka behaviour changes in `changes` that still apply in the newest release able to run the test case.
 pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
-    let newest = rungs(case).last().expect("at least one release can run the test case");
+    let newest = later_releases(case).last().expect("at least one release can run the test case");
     let values = Rules::of(newest).values();
     changes.iter().filter(|change| values.contains(&(change.rule, change.to))).cloned().collect()
 }

@@ -145,12 +145,12 @@ impl Search<'_> {
 
     /// Checks with reruns under different timing that a candidate fix really prevents the failure. `all_fixes` returns
     /// the test case with every known fix applied.
-    pub(super) fn test(&self, cure: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
-        let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
-        let is_direct_effect = cure.rules.is_empty()
-            && cure.release.is_none()
-            && matches!(cure.known[..], [known] if known.evidence.explains(self.left[0]));
-        let fixed = cure.applied_to(self.base)?;
+    pub(super) fn test(&self, fix: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
+        let evidence: Vec<_> = fix.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
+        let is_direct_effect = fix.rules.is_empty()
+            && fix.release.is_none()
+            && matches!(fix.known[..], [known] if known.evidence.explains(self.left[0]));
+        let fixed = fix.applied_to(self.base)?;
         let common = self.common_schedule(&fixed);
         let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
         let earlier = common.partition_point(|(at, _)| *at + LEAD <= same_until);

@@ -142,15 +142,15 @@ impl Run<'_> {
     ///
     /// The search includes one event after the violation. If a scenario step such as a restart caused the violation,
     /// the step's effect is not visible until that event, or until the end of the run.
-    fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
+    fn first(&self, mut check: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
         let gone = self.case.watched(self.budget, &mut |world: &World| {
             let counts = world.now() <= self.until || !was_seen;
             was_seen = world.checks.violations().iter().any(|violation| violation.at >= self.until);
-            found = counts.then(|| look(world)).flatten();
+            found = counts.then(|| check(world)).flatten();
             found.is_none() && counts
         })?;
-        found.or_else(|| (!was_seen).then(|| look(&gone.result.world)).flatten())
+        found.or_else(|| (!was_seen).then(|| check(&gone.result.world)).flatten())
     }
 
     /// Repeats the failing run, and returns the state of the simulation just after the violation. That state shows
@@ -266,7 +266,7 @@ fn offsets_reused(world: &World, violation: &Violation) -> Option<String> {
 fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let mut observer = Observer::new(violation.partition);
     run.first(|world| {
-        observer.look(world);
+        observer.observe(world);
         None
     });
     observer.evidence()

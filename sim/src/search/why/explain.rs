@@ -44,7 +44,7 @@ impl Known {
 /// in which the failure occurs.
 pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<String> {
     match (reason, failure) {
-        (Reason::MendedBy(cure), _) => of_cure(cure, here),
+        (Reason::MendedBy(fix), _) => of_fix(fix, here),
         (Reason::Unattributed(last_copy), failure) => {
             let first = match failure {
                 Failure::Loses(loss) => {
@@ -67,9 +67,9 @@ pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<S
     }
 }
 
-fn of_cure(cure: &FixingChanges, failing_release: &str) -> Vec<String> {
+fn of_fix(fix: &FixingChanges, failing_release: &str) -> Vec<String> {
     let mut all = Vec::new();
-    for change in &cure.rules {
+    for change in &fix.rules {
         let Change { from: old_value, to: new_value, source: kafka_issue, since: release, .. } = change;
         let (behaviour_name, behaviour_description) = (change.rule, change.question());
         let (old_behaviour, new_behaviour) =
@@ -81,12 +81,12 @@ fn of_cure(cure: &FixingChanges, failing_release: &str) -> Vec<String> {
         all.push(format!("Behaviour without the fix, in {failing_release} ({old_value}): {old_behaviour}"));
         all.push(format!("Behaviour with the fix, since {release} ({new_value}): {new_behaviour}"));
     }
-    if let (Some(release), true) = (cure.release, cure.rules.is_empty()) {
+    if let (Some(release), true) = (fix.release, fix.rules.is_empty()) {
         all.push(format!(
             "The failure does not occur in Kafka {release}. Trial could not identify a single Kafka change \
              that fixes it."
         ));
     }
-    all.extend(cure.known.iter().flat_map(|known| known.sentences()));
+    all.extend(fix.known.iter().flat_map(|known| known.sentences()));
     all
 }

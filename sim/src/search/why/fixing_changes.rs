@@ -151,9 +151,9 @@ pub enum Reason {
 
 impl Reason {
     /// Returns the changes that prevent the test case's failure, or `None` if no such changes were found.
-    pub fn cure(&self) -> Option<&FixingChanges> {
+    pub(crate) fn fix(&self) -> Option<&FixingChanges> {
         match self {
-            Reason::MendedBy(cure) => Some(cure),
+            Reason::MendedBy(fix) => Some(fix),
             Reason::Unattributed(_) => None,
         }
     }
@@ -161,7 +161,7 @@ impl Reason {
     /// Returns the behaviour change of a later Kafka release that fixes the failure, if the fix consists of exactly one
     /// such change.
     pub fn one_rule(&self) -> Option<&Change> {
-        match self.cure() {
+        match self.fix() {
             Some(FixingChanges { rules, known, release: None }) if known.is_empty() => match &rules[..] {
                 [change] => Some(change),
                 _ => None,
@@ -172,7 +172,7 @@ impl Reason {
 
     /// Returns the behaviour changes of later Kafka releases that fix the failure. Empty if no fix was found.
     pub fn changes(&self) -> &[Change] {
-        self.cure().map_or(&[], |cure| &cure.rules)
+        self.fix().map_or(&[], |fix| &fix.rules)
     }
 }
 

@@ -9,7 +9,7 @@
 use super::case::Case;
 use super::missed_tombstone::has_compacted_topic;
 use crate::simulation::World;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 use std::collections::BTreeMap;
 

@@ -104,7 +104,7 @@ impl Observer {
 
     /// Reads the records that the partition's replicas have appended since the last call, to detect missed tombstones
     /// and transaction markers. Call this after each simulation event.
-    pub(super) fn look(&mut self, world: &World) {
+    pub(super) fn observe(&mut self, world: &World) {
         for (node, broker) in world.nodes.brokers() {
             let Some(view) = broker.replica(self.partition) else { continue };
             let (_, replica) = self

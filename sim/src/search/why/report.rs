@@ -8,7 +8,7 @@ use super::confirm::Support;
 use super::explain::sentences;
 use super::failure::Failure;
 use super::fixing_changes::{FixingChanges, Reason};
-use super::slice::{Slice, Told};
+use super::slice::{Slice, SliceEvent};
 use super::variations::{Ruled, Spared};
 use crate::observers::trace::layout::{PAGE, wrapped};
 use crate::scenarios::step::Step;
@@ -66,7 +66,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
         String::new(),
         "What led to the failure".to_owned(),
     ];
-    lines.extend(told_lines(&why.slice.told));
+    lines.extend(event_lines(&why.slice.told));
     lines.push(String::new());
     lines.push("Cause".to_owned());
     let mut cause = sentences(&why.failure, &why.reason, &why.case.release.to_string());
@@ -74,7 +74,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     lines.extend(cause.iter().flat_map(|paragraph| indented(paragraph)));
     lines.push(String::new());
     lines.push("What if".to_owned());
-    otherwise(why, &mut lines);
+    variations(why, &mut lines);
     if !why.chances.is_empty() {
         lines.push(String::new());
         lines.extend(plot(why));
@@ -83,30 +83,30 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
 }
 
 /// Formats the events that led to a failure as lines of the report.
-pub(crate) fn told_lines(told: &[Told]) -> Vec<String> {
-    let width = told.iter().map(|told| told.who.chars().count()).max().unwrap_or(0);
-    told.iter().map(|told| line(told, width)).collect()
+pub(crate) fn event_lines(selected: &[SliceEvent]) -> Vec<String> {
+    let width = selected.iter().map(|one| one.who.chars().count()).max().unwrap_or(0);
+    selected.iter().map(|one| line(one, width)).collect()
 }
 
 /// Formats one of the events that led to a failure as JSON.
-pub(crate) fn told_data(told: &Told) -> Value {
+pub(crate) fn event_data(selected: &SliceEvent) -> Value {
     json!({
-        "ms": told.at.millis(), "event": told.event.map(|event| event.0), "who": told.who, "text": told.text,
-        "rule": told.decided.map(|rule| json!({ "name": rule.rule, "value": rule.value })),
+        "ms": selected.at.millis(), "event": selected.event.map(|event| event.0), "who": selected.who, "text": selected.text,
+        "rule": selected.decided.map(|rule| json!({ "name": rule.rule, "value": rule.value })),
     })
 }
 
 /// Formats one of the events that led to the failure as a line of the report.
-fn line(told: &Told, width: usize) -> String {
-    let deciding_behaviour = told.decided.map_or(String::new(), |rule| {
+fn line(selected: &SliceEvent, width: usize) -> String {
+    let deciding_behaviour = selected.decided.map_or(String::new(), |rule| {
         let (kafka_behaviour_name, value_in_this_run) = (rule.rule, rule.value);
         format!("   rule {kafka_behaviour_name}: {value_in_this_run}")
     });
-    let (time_ms, node_name, event_text) = (told.at.millis(), &told.who, &told.text);
-    let is_violation = told.text.starts_with("VIOLATED");
-    let text = match told.who.is_empty() {
+    let (time_ms, node_name, event_text) = (selected.at.millis(), &selected.who, &selected.text);
+    let is_violation = selected.text.starts_with("VIOLATED");
+    let text = match selected.who.is_empty() {
         true => {
-            let dashes = if told.event.is_none() && !is_violation { "── " } else { "" };
+            let dashes = if selected.event.is_none() && !is_violation { "── " } else { "" };
             format!("{time_ms:>6}  {dashes}{event_text}{deciding_behaviour}")
         }
         false => format!("{time_ms:>6}  {node_name:<width$}  {event_text}{deciding_behaviour}"),
@@ -136,9 +136,9 @@ fn test_in_words(support: &Support) -> Vec<String> {
     evidence.chain([test]).collect()
 }
 
-fn otherwise(why: &Why, lines: &mut Vec<String>) {
+fn variations(why: &Why, lines: &mut Vec<String>) {
     let preventing: Vec<&Ruled> = why.rules.iter().filter(|ruled| ruled.breaks == Some(false)).collect();
-    if let Some(fix) = why.reason.cure() {
+    if let Some(fix) = why.reason.fix() {
         lines.extend(indented(&format!("the run passes with this fix: {fix}")));
     }
     let others =
@@ -363,7 +363,7 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
     json!({
         "failure": why.failure.name(), "era": why.case.release.to_string(), "seed": why.case.seed, "reason": reason,
         "record": why.slice.record, "support": support,
-        "slice": why.slice.told.iter().map(told_data).collect::<Vec<_>>(),
+        "slice": why.slice.told.iter().map(event_data).collect::<Vec<_>>(),
         "rules": why.rules.iter().map(ruled).collect::<Vec<_>>(),
         "steps": why.steps.iter().map(spared).collect::<Vec<_>>(),
         "chances": why.chances.iter().map(chance).collect::<Vec<_>>(),

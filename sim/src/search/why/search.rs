@@ -16,7 +16,7 @@
 //!    skips the idle time at the end, which is most of a run.
 
 use super::case::Case;
-use super::change::{Change, has_quorum, later, rungs, up_to_date};
+use super::change::{Change, has_quorum, later, later_releases, up_to_date};
 use super::confirm::{Schedule, Support, Variation};
 use super::evidence::Evidence;
 use super::failure::NEVER_ENDS;
@@ -218,14 +218,14 @@ impl<'a> Search<'a> {
 
     /// Reruns the failing scenario with a candidate fix (`cure`), such as a behaviour change of a later Kafka release.
     /// Returns whether the failure is gone.
-    fn holds(&self, cure: &FixingChanges) -> bool {
-        cure.applied_to(self.base).is_some_and(|case| self.is_gone(&case))
+    fn holds(&self, fix: &FixingChanges) -> bool {
+        fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
     /// Returns whether the candidate fix `cure` prevents the failure with every seed that is known to fail. That
     /// includes the original seed.
-    fn holds_from_other_seeds(&self, cure: &FixingChanges) -> bool {
-        let Some(case) = cure.applied_to(self.base) else { return false };
+    fn holds_from_other_seeds(&self, fix: &FixingChanges) -> bool {
+        let Some(case) = fix.applied_to(self.base) else { return false };
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
@@ -236,35 +236,35 @@ impl<'a> Search<'a> {
 
     /// Reruns the test case under different timing to confirm that a candidate fix prevents the failure. Returns the
     /// results of the reruns, or `None` if the fix is not confirmed.
-    pub(crate) fn support(&self, cure: &FixingChanges) -> Option<Support> {
-        if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
+    pub(crate) fn support(&self, fix: &FixingChanges) -> Option<Support> {
+        if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == fix) {
             return support.clone();
         }
         let all_fixes = || {
-            let fixed = cure.applied_to(self.base)?;
+            let fixed = fix.applied_to(self.base)?;
             let mut rules = up_to_date(&fixed, &later(&fixed));
             rules.retain(|change| Scope::Everything.depends_on(change.subject()));
             let fixed = FixingChanges::rules(&rules).applied_to(&fixed)?;
             Some(KNOWN.iter().fold(fixed, |fixed, known| known.prevented_in(&fixed).unwrap_or(fixed)))
         };
-        let support = self.test(cure, &all_fixes);
-        self.tested.borrow_mut().push((cure.clone(), support.clone()));
+        let support = self.test(fix, &all_fixes);
+        self.tested.borrow_mut().push((fix.clone(), support.clone()));
         support
     }
 
-    fn is_confirmed(&self, cure: &FixingChanges) -> bool {
-        self.support(cure).is_some()
+    fn is_confirmed(&self, fix: &FixingChanges) -> bool {
+        self.support(fix).is_some()
     }
 
     /// Confirms a fix for a bug that the failing run shows in the partition of its violation. Under other timing, a
     /// second bug may violate the same property in another partition, which is no reason to reject the fix.
-    fn is_confirmed_in_partition(&self, cure: &FixingChanges) -> bool {
+    fn is_confirmed_in_partition(&self, fix: &FixingChanges) -> bool {
         let search = Search {
             only_partition: self.violation.as_ref().map(|violation| violation.partition),
             events_left: self.events_left.clone(),
             ..Search::new(self.base, self.left, self.judge, self.budget)
         };
-        let is_confirmed = search.is_confirmed(cure);
+        let is_confirmed = search.is_confirmed(fix);
         self.events_left.set(search.events_left.get());
         self.tested.borrow_mut().extend(search.tested.take());
         is_confirmed
@@ -272,7 +272,7 @@ impl<'a> Search<'a> {
 
     /// Searches for the cause of a run's failure. Returns the changes to Kafka's behaviour with which the run no longer
     /// fails, or `None` if none were found.
-    pub fn cure(&self) -> Option<FixingChanges> {
+    pub fn fix(&self) -> Option<FixingChanges> {
         let scope = Scope::of(self.left[0]);
         let mut changes = later(self.base);
         changes.retain(|change| scope.depends_on(change.subject()));
@@ -300,16 +300,16 @@ impl<'a> Search<'a> {
         known: &[&'static Known],
     ) -> Option<FixingChanges> {
         let one_known = || {
-            let cures =
+            let fixes =
                 known.iter().map(|known| FixingChanges { known: vec![*known], ..FixingChanges::default() });
-            cures.filter(|cure| self.holds(cure)).collect::<Vec<_>>()
+            fixes.filter(|fix| self.holds(fix)).collect::<Vec<_>>()
         };
-        let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
+        let one_rule = |changes: &[Change]| self.alone(changes, &|fix| fix);
         if changes.is_empty() || !self.holds(newest) {
             // Even if the scenario still fails with all behaviour changes of later Kafka releases applied, try each
             // change alone. One release may have fixed the failure, and a later release may have brought it back.
             let each_rule =
-                || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
+                || changes.iter().map(FixingChanges::rule).filter(|fix| self.holds(fix)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
         // With KRaft, try each candidate fix individually. Do not search for the first Kafka release in which the run
@@ -326,15 +326,15 @@ impl<'a> Search<'a> {
         if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
-            let rule = one_rule(&own).into_iter().find(|cure| self.is_confirmed(cure));
-            if let Some(cure) = rule.or_else(|| self.best(one_known())) {
-                return Some(cure);
+            let rule = one_rule(&own).into_iter().find(|fix| self.is_confirmed(fix));
+            if let Some(fix) = rule.or_else(|| self.best(one_known())) {
+                return Some(fix);
             }
         }
         let of_first_release = self.turning_point(changes).and_then(|first| {
             let rest = changes.iter().skip_while(|change| *change != first);
             let own: Vec<Change> = rest.take_while(|change| change.since == first.since).cloned().collect();
-            let first = Some(FixingChanges::rule(first)).filter(|cure| self.holds(cure))?;
+            let first = Some(FixingChanges::rule(first)).filter(|fix| self.holds(fix))?;
             self.best([vec![first], one_rule(&own[1..])].concat())
         });
         of_first_release
@@ -359,25 +359,25 @@ impl<'a> Search<'a> {
         mut known: Vec<&'static Known>,
     ) -> Option<FixingChanges> {
         known.retain(|known| self.evidence(known).is_some());
-        let with_known = |cure: FixingChanges| FixingChanges { known: known.clone(), ..cure };
+        let with_known = |fix: FixingChanges| FixingChanges { known: known.clone(), ..fix };
         let all = with_known(newest);
         if !known.is_empty() && self.holds(&all) {
-            let mut cures = self.alone(changes, &with_known).into_iter().take(MOST_TESTED).chain([all]);
-            if let Some(cure) = cures.find_map(|cure| self.needed(cure)) {
-                return Some(cure);
+            let mut fixes = self.alone(changes, &with_known).into_iter().take(MOST_TESTED).chain([all]);
+            if let Some(fix) = fixes.find_map(|fix| self.needed(fix)) {
+                return Some(fix);
             }
         }
         // Also rerun the failing scenario on each later Kafka release as a whole. Applying only its behaviour changes
         // may not be enough, because they may need message fields that the older release lacks.
-        let releases = rungs(self.base)
+        let releases = later_releases(self.base)
             .skip(1)
             .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
         let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
-        let holds = |cure: &FixingChanges| self.holds(cure);
-        let mut cures =
+        let holds = |fix: &FixingChanges| self.holds(fix);
+        let mut fixes =
             releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
-        let cure = cures.find_map(|cure| self.needed(cure))?;
-        Some(self.with_deciding_rules(cure, changes))
+        let fix = fixes.find_map(|fix| self.needed(fix))?;
+        Some(self.with_deciding_rules(fix, changes))
     }
 
     /// Checks whether a run fails because of a known Kafka bug that it shows, and that an unrelated fix can hide with
@@ -387,7 +387,7 @@ impl<'a> Search<'a> {
         [Evidence::TombstoneMissed, Evidence::TruncationUndone, Evidence::PositionOfDeletedTopic]
             .into_iter()
             .filter_map(|evidence| self.without_shown_flaw(&[evidence], known))
-            .find(|cure| self.is_confirmed(cure))
+            .find(|fix| self.is_confirmed(fix))
     }
 
     /// Finds the first known Kafka bug for which the failing run has one of these kinds of evidence. Returns the
@@ -395,7 +395,7 @@ impl<'a> Search<'a> {
     fn without_shown_flaw(&self, kinds: &[Evidence], known: &[&'static Known]) -> Option<FixingChanges> {
         let flaw =
             known.iter().find(|flaw| kinds.contains(&flaw.evidence) && self.evidence(flaw).is_some())?;
-        Some(FixingChanges { known: vec![*flaw], ..FixingChanges::default() }).filter(|cure| self.holds(cure))
+        Some(FixingChanges { known: vec![*flaw], ..FixingChanges::default() }).filter(|fix| self.holds(fix))
     }
 
     /// Checks whether a run fails because of a known Kafka bug that needs deleted records.
@@ -404,12 +404,12 @@ impl<'a> Search<'a> {
     /// deletion or an election. If the run shows the bug, only other changes are therefore preferred to it.
     fn by_deleted_records(&self, changes: &[Change], known: &[&'static Known]) -> Option<FixingChanges> {
         use Subject::{Committing, Compacting, Controlling};
-        let cure = self
+        let fix = self
             .without_shown_flaw(&[Evidence::RetriedBatchDeleted, Evidence::OffsetsReused], known)
-            .filter(|cure| self.is_confirmed_in_partition(cure))?;
+            .filter(|fix| self.is_confirmed_in_partition(fix))?;
         let mut changes = changes.to_vec();
         changes.retain(|change| !matches!(change.subject(), Committing | Compacting | Controlling));
-        self.best(self.alone(&changes, &|cure| cure)).or(Some(cure))
+        self.best(self.alone(&changes, &|fix| fix)).or(Some(fix))
     }
 
     /// Checks whether KIP-447 fixes a run in which a consume-transform-produce application commits the output for one
@@ -421,10 +421,10 @@ impl<'a> Search<'a> {
     fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
-        let cure = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
-        let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
-        let fixed = cure(change.since);
-        (!self.holds(&cure(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
+        let fix = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
+        let before = later_releases(self.base).take_while(|release| *release != change.since).last()?;
+        let fixed = fix(change.since);
+        (!self.holds(&fix(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
             .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
@@ -451,9 +451,7 @@ impl<'a> Search<'a> {
     fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
-            [change] => {
-                Vec::from_iter(Some(with(FixingChanges::rule(change))).filter(|cure| self.holds(cure)))
-            }
+            [change] => Vec::from_iter(Some(with(FixingChanges::rule(change))).filter(|fix| self.holds(fix))),
             [_, _, _, ..] if !self.holds(&with(together(changes))) => Vec::new(),
             _ => {
                 let (earlier, later) = changes.split_at(changes.len() / 2);
@@ -465,11 +463,11 @@ impl<'a> Search<'a> {
     /// Chooses one of several candidate fixes, each of which makes the failing run pass. A fix is accepted only if it
     /// also prevents the failure in reruns with different timing. Among those, prefers the fix that interferes least:
     /// the one whose run is the last to diverge from the failing run.
-    fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
+    fn best(&self, mut fixes: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
-            |cure: &FixingChanges| cure.applied_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
-        cures.sort_by_cached_key(|cure| Reverse(unchanged(cure)));
-        cures.into_iter().find(|cure| self.is_confirmed(cure))
+            |fix: &FixingChanges| fix.applied_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+        fixes.sort_by_cached_key(|fix| Reverse(unchanged(fix)));
+        fixes.into_iter().find(|fix| self.is_confirmed(fix))
     }
 
     /// Tries to replace a fix that needs several behaviour changes of later Kafka releases (`several`) with a simpler
@@ -479,47 +477,47 @@ impl<'a> Search<'a> {
     /// the failure with fewer behaviour changes.
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
-        let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
+        let earlier = later_releases(self.base).skip(1).take_while(|release| *release != last);
         let mut earlier =
             earlier.map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
-        let cure = self
-            .with_deciding_rules(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
-        (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
+        let fix =
+            self.with_deciding_rules(earlier.find(|fix| self.holds(fix) && self.is_confirmed(fix))?, changes);
+        (!fix.rules.is_empty() && fix.rules.len() < several.rules.len()).then_some(fix)
     }
 
     /// Minimizes a candidate fix (`cure`) that consists of several changes, by removing the changes without which the
     /// failing run still passes. Returns `None` if the fix does not reliably prevent the failure, which is tested by
     /// reruns with different timing.
-    fn needed(&self, cure: FixingChanges) -> Option<FixingChanges> {
-        if !self.holds(&cure) {
+    fn needed(&self, fix: FixingChanges) -> Option<FixingChanges> {
+        if !self.holds(&fix) {
             return None;
         }
-        let few = fewest(cure.clone(), &|fewer| self.holds_from_other_seeds(fewer));
-        if few != cure && self.is_confirmed(&few) {
+        let few = fewest(fix.clone(), &|fewer| self.holds_from_other_seeds(fewer));
+        if few != fix && self.is_confirmed(&few) {
             return Some(few);
         }
         // Dropping unneeded changes from the fix, tested with only a few seeds, either dropped nothing or left an
         // unreliable fix. Start again from the full fix with a slower test: drop a change only if reruns with different
         // timing confirm that the remaining changes prevent the failure.
-        self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
+        self.is_confirmed(&fix).then(|| fewest(fix, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
     /// Finds out why an upgrade to a later Kafka release (`cure`) makes the failing run pass. Reruns the test case on
     /// that release several times, each time with one of the release's behaviour changes undone. Returns the upgrade,
     /// with a list of the changes without which the failure comes back.
-    fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
-        let values = Rules::of(cure.release.expect("this fix consists of a later Kafka release")).values();
-        let fixed = cure.applied_to(self.base).expect("the fix has already been applied to this test case");
+    fn with_deciding_rules(&self, fix: FixingChanges, changes: &[Change]) -> FixingChanges {
+        let values = Rules::of(fix.release.expect("this fix consists of a later Kafka release")).values();
+        let fixed = fix.applied_to(self.base).expect("the fix has already been applied to this test case");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
         let with_rules =
-            FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+            FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..fix.clone() };
         // Cache the test results of `cure` for `with_rules` too, because their reruns would be identical. Both fixes
         // upgrade to the same Kafka release. `with_rules` only adds the names of the behaviour changes that prevent the
         // failure.
-        let support = self.support(&cure);
+        let support = self.support(&fix);
         self.tested.borrow_mut().push((with_rules.clone(), support));
         with_rules
     }
@@ -527,15 +525,15 @@ impl<'a> Search<'a> {
 
 /// Minimizes a set of changes that together make a failing run pass. A change is removed if the callback `is_enough`
 /// says that the remaining changes still prevent the failure.
-fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
-    let mut size = cure.rules.len().div_ceil(2).max(1);
+fn fewest(mut fix: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
+    let mut size = fix.rules.len().div_ceil(2).max(1);
     loop {
         let mut from = 0;
-        while from < cure.rules.len() {
-            let mut fewer = cure.clone();
-            fewer.rules.drain(from..(from + size).min(cure.rules.len()));
+        while from < fix.rules.len() {
+            let mut fewer = fix.clone();
+            fewer.rules.drain(from..(from + size).min(fix.rules.len()));
             match is_enough(&fewer) {
-                true => cure = fewer,
+                true => fix = fewer,
                 false => from += size,
             }
         }
@@ -544,14 +542,14 @@ fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -
         }
         size = size.div_ceil(2);
     }
-    for index in (0..cure.known.len()).rev() {
-        let mut fewer = cure.clone();
+    for index in (0..fix.known.len()).rev() {
+        let mut fewer = fix.clone();
         fewer.known.remove(index);
         if is_enough(&fewer) {
-            cure = fewer;
+            fix = fewer;
         }
     }
-    cure
+    fix
 }
 
 /// Combines behaviour changes of later Kafka releases, given in release order, into one fix. If a behaviour changes

@@ -50,7 +50,7 @@ pub const LONGEST: usize = 24;
 
 /// One line in the list of events that led to a failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Told {
+pub struct SliceEvent {
     /// The simulated time of an event that led to the failure.
     pub at: Time,
     /// The simulation event that this line of a failure's explanation describes. `None` if the line describes a
@@ -93,7 +93,7 @@ pub enum Part {
 #[derive(Clone, Debug)]
 pub struct Slice {
     /// The explanation of a failure: one line for each event that led to the failure, in order.
-    pub told: Vec<Told>,
+    pub told: Vec<SliceEvent>,
     /// For each scenario step, the index in the run's event log at which that step starts. One more element at the end
     /// gives the length of the event log after the last step.
     pub entries: Vec<usize>,
@@ -123,14 +123,14 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
         ..Going::default()
     };
     let gone = go(&ready, era_of(&ready), case.seed, going);
-    let told = slice_lines(&gone, failure, &causes, &case.plan.steps, needed);
+    let selected = slice_lines(&gone, failure, &causes, &case.plan.steps, needed);
     let is_it = |violation: &&Violation| *failure == Failure::Violates(violation.property);
     let report = match gone.result.violations.iter().find(is_it) {
         Some(violation) => violation.report.clone(),
         None => gone.result.audit.losses().take(1).filter_map(|(record, _)| how_lost(record)).collect(),
     };
     Ok(Slice {
-        told,
+        told: selected,
         entries: gone.forks.iter().map(|fork| fork.world.recorder.entries().len()).collect(),
         record: record(&gone.result, failure),
         report,
@@ -163,25 +163,26 @@ fn slice_lines(
     causes: &BTreeMap<EventId, EventId>,
     steps: &[Step],
     needed: &BTreeSet<usize>,
-) -> Vec<Told> {
-    let (mut told, seen_at) = events(&gone.result, failure, causes);
-    let tells = |step: &Step| is_fault(step) || failure.is_of_liveness() && matches!(step, Step::Produce(_));
+) -> Vec<SliceEvent> {
+    let (mut selected, seen_at) = events(&gone.result, failure, causes);
+    let is_reported =
+        |step: &Step| is_fault(step) || failure.is_of_liveness() && matches!(step, Step::Produce(_));
     for (index, heading, at) in headings(gone) {
-        if at <= seen_at && needed.contains(&index.1) && tells(&steps[index.1]) {
+        if at <= seen_at && needed.contains(&index.1) && is_reported(&steps[index.1]) {
             let text = heading.to_owned();
             let (event, who, decided, part, entry) = (None, String::new(), None, Part::Step, index.0);
-            told.push((index.0, Told { at, event, who, text, decided, part, entry }));
+            selected.push((index.0, SliceEvent { at, event, who, text, decided, part, entry }));
         }
     }
-    told.sort_by_key(|(index, told)| (told.at, *index));
-    shorten(told.into_iter().map(|(_, told)| told).collect())
+    selected.sort_by_key(|(index, one)| (one.at, *index));
+    shorten(selected.into_iter().map(|(_, one)| one).collect())
 }
 
 /// Returns the events that led to a failure, taken from the event log of a finished run. The result does not include
 /// the scenario steps that led to the failure. [`slice()`] returns those too.
-pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<Told> {
-    let (told, _) = events(result, failure, causes);
-    shorten(told.into_iter().map(|(_, told)| told).collect())
+pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<SliceEvent> {
+    let (selected, _) = events(result, failure, causes);
+    shorten(selected.into_iter().map(|(_, one)| one).collect())
 }
 
 /// Returns the events that led to a failure, and the time at which the failure was detected. Each event comes with its
@@ -190,7 +191,7 @@ fn events(
     result: &RunResult,
     failure: &Failure,
     causes: &BTreeMap<EventId, EventId>,
-) -> (Vec<(usize, Told)>, Time) {
+) -> (Vec<(usize, SliceEvent)>, Time) {
     let entries = result.world.recorder.entries();
     let name = record(result, failure);
     let violation =
@@ -227,7 +228,7 @@ fn events(
     // A record may be appended and acknowledged more than once. Only its first append and its first acknowledgement are
     // listed among the events that led to the failure.
     let (mut appended, mut acked) = (false, false);
-    let mut untold = way.clone();
+    let mut unreported = way.clone();
     for (index, entry) in entries.iter().enumerate() {
         match entry {
             Entry::Violated { at, property, report } => {
@@ -235,8 +236,8 @@ fn events(
                     |own: &&Violation| own.at == *at && own.property == property && own.report == *report;
                 // If several violations have the same time, property and text, list only the first among the events
                 // that led to the failure.
-                let Some(place) = untold.iter().position(is_it) else { continue };
-                untold.remove(place);
+                let Some(place) = unreported.iter().position(is_it) else { continue };
+                unreported.remove(place);
                 give(index, Part::Claim);
             }
             Entry::Line(line) if line.at <= seen_at && line.zoom == Zoom::Story => {
@@ -291,13 +292,13 @@ fn events(
             give(index, if line.is_of(LEADS) { Part::Election } else { Part::Cause });
         }
     }
-    let mut told: Vec<(usize, Told)> =
+    let mut selected: Vec<(usize, SliceEvent)> =
         parts.iter().map(|(index, part)| (*index, of_entry(*index, &entries[*index], *part))).collect();
     let more =
         result.violations.iter().filter(|own| *failure == Failure::Violates(own.property)).skip(1).count();
     let claim = format!("VIOLATED {}", failure.name());
     if let Some((_, first)) =
-        told.iter_mut().find(|(_, told)| told.part == Part::Claim && told.text.starts_with(&claim))
+        selected.iter_mut().find(|(_, one)| one.part == Part::Claim && one.text.starts_with(&claim))
     {
         match more {
             0 => {}
@@ -305,7 +306,7 @@ fn events(
             more => first.text += &format!(" (this property is violated {more} more times later)"),
         }
     }
-    (told, seen_at)
+    (selected, seen_at)
 }
 
 fn event_of(entry: &Entry) -> Option<EventId> {
@@ -368,18 +369,26 @@ fn chain(roots: &BTreeSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> BTre
 }
 
 /// Returns the line for the entry at `index` of the run's event log, which must be an event or a violation.
-pub(crate) fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
+pub(crate) fn of_entry(index: usize, story: &Entry, part: Part) -> SliceEvent {
     let entry = index;
     match story {
         Entry::Line(line) => {
             let Line { at, event, who, decided, .. } = line;
             let text = line.text();
-            Told { at: *at, event: Some(*event), who: who.clone(), text, decided: *decided, part, entry }
+            SliceEvent {
+                at: *at,
+                event: Some(*event),
+                who: who.clone(),
+                text,
+                decided: *decided,
+                part,
+                entry,
+            }
         }
         Entry::Violated { at, property, report } => {
             let text = report.last().map_or(String::new(), |last| format!(": {last}"));
             let text = format!("VIOLATED {property}{text}");
-            Told { at: *at, event: None, who: String::new(), text, decided: None, part, entry }
+            SliceEvent { at: *at, event: None, who: String::new(), text, decided: None, part, entry }
         }
         _ => unreachable!("the explanation of a failure contains only recorded events and violations"),
     }
@@ -409,18 +418,18 @@ pub fn is_fault(step: &Step) -> bool {
 
 /// Shortens the list of events that led to a failure to [`LONGEST`] lines. If the list has many scenario steps, those
 /// are dropped first. Otherwise the least important lines are dropped, earliest first.
-fn shorten(mut told: Vec<Told>) -> Vec<Told> {
-    told.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
-    while told.len() > LONGEST {
-        let least = match told.iter().filter(|told| told.part == Part::Step).count() > MOST_STEPS {
+fn shorten(mut selected: Vec<SliceEvent>) -> Vec<SliceEvent> {
+    selected.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
+    while selected.len() > LONGEST {
+        let least = match selected.iter().filter(|one| one.part == Part::Step).count() > MOST_STEPS {
             true => Part::Step,
-            false => told.iter().map(|told| told.part).max().expect("the list of events is not empty"),
+            false => selected.iter().map(|one| one.part).max().expect("the list of events is not empty"),
         };
-        let place = told
+        let place = selected
             .iter()
-            .position(|told| told.part == least)
+            .position(|one| one.part == least)
             .expect("the list has a line of the lowest importance");
-        told.remove(place);
+        selected.remove(place);
     }
-    told
+    selected
 }

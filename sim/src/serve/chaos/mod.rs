@@ -6,7 +6,7 @@ mod faults;
 pub(crate) use faults::{Faults, profile};
 
 use crate::base::nodes::Status;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::serve::session::{Input, ListError, Next};
 use crate::simulation::World;
 use kafka::ids::{BrokerId, TopicPartition};
@@ -127,7 +127,7 @@ impl<'a> Chaos<'a> {
 
     /// Checks whether the cluster has recovered. Call this after [`Chaos::end`] has returned [`Next::Inspect`].
     pub fn inspect(&mut self, world: &World) {
-        let (nodes, look) = (&world.nodes, Look(world));
+        let (nodes, observed) = (&world.nodes, ClusterView(world));
         let start = |name: &str| match nodes.find(name).map(|node| nodes.slot(node).status) {
             Some(Status::Down) => self.faults.restart(name),
             Some(Status::Paused) => vec![json!({ "resume": name })],
@@ -136,11 +136,11 @@ impl<'a> Chaos<'a> {
         let restarts: Vec<Value> = self.faults.servers().flat_map(start).collect();
         let is_complete = |partition: &TopicPartition| {
             let is_in_sync = |broker: &BrokerId| {
-                let replica = nodes.broker_node(*broker).and_then(|node| look.replica(node, *partition));
+                let replica = nodes.broker_node(*broker).and_then(|node| observed.replica(node, *partition));
                 replica.is_some()
-                    && look.state(*partition).is_some_and(|(state, _)| state.isr.contains(broker))
+                    && observed.state(*partition).is_some_and(|(state, _)| state.isr.contains(broker))
             };
-            look.leader(*partition).is_some() && look.assigned(*partition).iter().all(is_in_sync)
+            observed.leader(*partition).is_some() && observed.assigned(*partition).iter().all(is_in_sync)
         };
         let has_recovered = restarts.is_empty()
             && nodes.active_controller().is_some()

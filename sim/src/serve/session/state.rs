@@ -1,9 +1,9 @@
 //! The state of a session's cluster as JSON, for `GET /state`.
 
 use crate::base::nodes::Status;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::group::metadata::Group;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::{Value, json};
@@ -42,14 +42,14 @@ fn broker(world: &World, id: BrokerId, node: NodeId) -> Value {
         "name": world.nodes.name(node),
         "release": world.nodes.slot(node).era.release.to_string(),
         "status": status,
-        "registered": Look(world).is_registered(id),
+        "registered": ClusterView(world).is_registered(id),
     })
 }
 
 /// Returns the replica of the leader that the controller has chosen, if that broker runs and leads the partition.
 fn leader_replica(world: &World, of: TopicPartition) -> Option<ReplicaView<'_>> {
-    let node = world.nodes.broker_node(Look(world).leader(of)?)?;
-    Look(world).replica(node, of).filter(|replica| replica.role == Role::Leader)
+    let node = world.nodes.broker_node(ClusterView(world).leader(of)?)?;
+    ClusterView(world).replica(node, of).filter(|replica| replica.role == Role::Leader)
 }
 
 /// Returns whether any partition lacks a running leader.
@@ -59,13 +59,13 @@ pub(crate) fn has_offline_partition(world: &World) -> bool {
 
 fn partition(world: &World, of: TopicPartition) -> Value {
     let ids = |brokers: &[BrokerId]| brokers.iter().map(|broker| broker.0).collect::<Vec<_>>();
-    let (look, leader) = (Look(world), leader_replica(world, of));
-    let state = look.state(of).map(|(state, _)| state);
+    let (observed, leader) = (ClusterView(world), leader_replica(world, of));
+    let state = observed.state(of).map(|(state, _)| state);
     json!({
         "partition": of.partition,
-        "leader": look.leader(of).map(|leader| leader.0),
+        "leader": observed.leader(of).map(|leader| leader.0),
         "leader_epoch": state.map(|state| state.leader_epoch.0),
-        "replicas": ids(look.assigned(of)),
+        "replicas": ids(observed.assigned(of)),
         "isr": state.map_or(Vec::new(), |state| ids(&state.isr)),
         "log_start_offset": leader.as_ref().map(|leader| leader.log.start_offset().0),
         "high_watermark": leader.as_ref().map(|leader| leader.high_watermark.0),
@@ -77,7 +77,7 @@ fn partition(world: &World, of: TopicPartition) -> Value {
 fn groups(world: &World) -> BTreeMap<&str, Value> {
     let names =
         world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups()).map(|known| &*known.name);
-    let current = names.filter_map(|name| Look(world).group(name));
+    let current = names.filter_map(|name| ClusterView(world).group(name));
     current.map(|(coordinator, own)| (&*own.name, group(world, coordinator, own))).collect()
 }
 
@@ -98,7 +98,7 @@ fn group(world: &World, coordinator: NodeId, group: &Group) -> Value {
         json!({ "topic": of.topic.name(), "partition": of.partition, "committed": record.committed.offset.0, "lag": lag(*of) })
     });
     json!({
-        "coordinator": Look(world).broker_id(coordinator).map(|broker| broker.0),
+        "coordinator": ClusterView(world).broker_id(coordinator).map(|broker| broker.0),
         "state": group.state.name(&world.nodes.slot(coordinator).era),
         "generation": group.generation,
         "protocol_type": group.protocol_type.as_deref(),

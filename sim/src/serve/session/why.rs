@@ -15,7 +15,7 @@ use crate::observers::trace::entry::Entry;
 use crate::scenarios::run::RunResult;
 use crate::search::why::failure::Failure;
 use crate::search::why::report::in_words;
-use crate::search::why::slice::{Part, Told, is_fault, is_routine, led_to, of_entry};
+use crate::search::why::slice::{Part, SliceEvent, is_fault, is_routine, led_to, of_entry};
 use crate::simulation::World;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::Request;
@@ -35,7 +35,7 @@ pub(crate) struct History {
     /// The event that caused each event.
     causes: BTreeMap<EventId, EventId>,
     /// The executed faults and admin commands.
-    steps: Vec<Told>,
+    steps: Vec<SliceEvent>,
     /// The offsets that real clients have asked to commit, by group and partition. Repeated offsets are left out.
     commits: BTreeMap<(Arc<str>, TopicPartition), Vec<Commit>>,
 }
@@ -64,7 +64,11 @@ impl History {
             }
             Observed::Step(step) if is_fault(step) => {
                 let entry = world.recorder.entries().len();
-                self.steps.push(Told { part: Part::Step, entry, ..remark(world.now(), "", in_words(step)) });
+                self.steps.push(SliceEvent {
+                    part: Part::Step,
+                    entry,
+                    ..remark(world.now(), "", in_words(step))
+                });
             }
             Observed::Request { client_id, request } => {
                 let (group, partitions) = match request {
@@ -89,7 +93,7 @@ impl History {
 
     /// Explains a record that the application has lost: its acknowledgement, the commit that passed it and the one
     /// before, and the loss.
-    fn of_application_loss(&self, result: &RunResult, loss: &ApplicationLoss) -> (Focus, Vec<Told>) {
+    fn of_application_loss(&self, result: &RunResult, loss: &ApplicationLoss) -> (Focus, Vec<SliceEvent>) {
         let mut focus = Focus { partition: None, at: result.ended, later: 0 };
         let mut lines = vec![remark(result.ended, "audit", format!("`{}` is LOST: {}", loss.id, loss.cause))];
         let Some((partition, offset)) = loss.place else { return (focus, lines) };
@@ -120,7 +124,7 @@ impl History {
 
     /// Returns the events that led to a failure, and the steps around it, in order. A replay cannot show which of these
     /// steps the failure needs.
-    pub fn led_to(self, result: &RunResult, failure: &SessionFailure) -> Vec<Told> {
+    pub fn led_to(self, result: &RunResult, failure: &SessionFailure) -> Vec<SliceEvent> {
         let (focus, mut lines) = match failure {
             SessionFailure::Application(loss, _) => self.of_application_loss(result, loss),
             SessionFailure::Cluster(failure, partition) => {
@@ -146,7 +150,8 @@ impl History {
         };
         let related =
             result.world.recorder.entries().iter().enumerate().filter(|(_, entry)| is_related(entry));
-        let related: Vec<Told> = related.map(|(index, entry)| of_entry(index, entry, Part::Cause)).collect();
+        let related: Vec<SliceEvent> =
+            related.map(|(index, entry)| of_entry(index, entry, Part::Cause)).collect();
         lines.extend_from_slice(focus.nearest(&self.steps));
         lines.extend_from_slice(focus.nearest(&related));
         lines.sort_by_key(|line| (line.at, line.entry));
@@ -157,20 +162,28 @@ impl History {
 
 impl Focus {
     /// Returns the lines around the failure. `all` is sorted by time.
-    fn nearest<'a>(&self, all: &'a [Told]) -> &'a [Told] {
+    fn nearest<'a>(&self, all: &'a [SliceEvent]) -> &'a [SliceEvent] {
         let end = all.len().min(all.partition_point(|line| line.at <= self.at) + self.later);
         &all[end.saturating_sub(MOST_LISTED)..end]
     }
 }
 
 /// Creates a line of the explanation that has no matching entry in the session's story.
-fn remark(at: Time, who: &str, text: String) -> Told {
-    Told { at, event: None, who: who.to_owned(), text, decided: None, part: Part::Claim, entry: usize::MAX }
+fn remark(at: Time, who: &str, text: String) -> SliceEvent {
+    SliceEvent {
+        at,
+        event: None,
+        who: who.to_owned(),
+        text,
+        decided: None,
+        part: Part::Claim,
+        entry: usize::MAX,
+    }
 }
 
 /// Finds the first acknowledged batch whose loss is the `failure` to explain. Returns where and when it was
 /// acknowledged, and two lines of the explanation: one for the acknowledgement and one for the loss.
-fn first_loss(result: &RunResult, failure: &Failure) -> Option<(Focus, [Told; 2])> {
+fn first_loss(result: &RunResult, failure: &Failure) -> Option<(Focus, [SliceEvent; 2])> {
     let (batch, _) = result.audit.losses().find(|(_, allowed_by)| *allowed_by == Some(failure.name()))?;
     let (Outcome::Acked(at, Some(offset)), RecordFate::Lost { how, .. }) =
         (batch.result.outcome(), &batch.fate)

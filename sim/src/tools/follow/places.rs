@@ -6,7 +6,7 @@ use crate::engine::disk::SimDisk;
 use crate::simulation::World;
 use crate::tools::inspect::listing::checkpointed;
 use crate::tools::inspect::segment_file::{SegmentName, batches, partition_of};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::NodeId;
 use kafka::log::inspect;
 use kafka::log::log_manager::LOG_START_OFFSETS;

@@ -7,7 +7,7 @@ use super::{Append, Event};
 use crate::engine::disk::SimDisk;
 use crate::simulation::World;
 use crate::tools::inspect::segment_file::batch_at;
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{NodeId, Offset};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::PartitionLog;

@@ -11,7 +11,7 @@ use crate::simulation::World;
 use crate::tools::inspect::offsets;
 use crate::tools::inspect::segment_file::{describe, records};
 use crate::tools::inspect::snapshot::fault_time;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;

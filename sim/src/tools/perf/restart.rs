@@ -2,9 +2,9 @@
 
 use super::setup::TOPIC;
 use crate::base::nodes::Status;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::NodeCommand;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
@@ -35,8 +35,8 @@ pub struct Restarts {
 pub(super) fn measure(mut world: World) -> Restarts {
     let partitions = world.nodes.control_plane().partitions();
     let partitions: Vec<_> = partitions.into_iter().filter(|of| of.topic == Topic::new(TOPIC)).collect();
-    let look = Look(&world);
-    let led_by = |broker| partitions.iter().copied().filter(move |of| look.leader(*of) == Some(broker));
+    let observed = ClusterView(&world);
+    let led_by = |broker| partitions.iter().copied().filter(move |of| observed.leader(*of) == Some(broker));
     // Of the brokers with the most partitions, choose the last. The first broker is the controller with ZooKeeper.
     let (broker, node) = world
         .nodes
@@ -45,8 +45,8 @@ pub(super) fn measure(mut world: World) -> Restarts {
         .expect("a broker exists");
     let led: Vec<_> = led_by(broker).collect();
     let hosted: Vec<_> =
-        partitions.iter().copied().filter(|of| look.assigned(*of).contains(&broker)).collect();
-    let has_followers = led.iter().all(|of| look.assigned(*of).len() > 1);
+        partitions.iter().copied().filter(|of| observed.assigned(*of).contains(&broker)).collect();
+    let has_followers = led.iter().all(|of| observed.assigned(*of).len() > 1);
     let start = |world: &mut World| {
         world.restart(node);
         time_until_all(world, &hosted, |world, of| {
@@ -56,10 +56,10 @@ pub(super) fn measure(mut world: World) -> Restarts {
     let mut killed = world.clone();
     killed.kill(node);
     let has_leader = |world: &World, of: TopicPartition| {
-        let leader = Look(world).leader(of).and_then(|leader| world.nodes.broker_node(leader));
+        let leader = ClusterView(world).leader(of).and_then(|leader| world.nodes.broker_node(leader));
         leader.is_some_and(|leader| role(world, leader, of) == Some(Role::Leader))
     };
-    let detection = time_until(&mut killed, |world| !Look(world).is_registered(broker));
+    let detection = time_until(&mut killed, |world| !ClusterView(world).is_registered(broker));
     let failover = detection
         .filter(|_| has_followers)
         .and_then(|detection| Some(detection + time_until_all(&mut killed, &led, has_leader)?));

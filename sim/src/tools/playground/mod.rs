@@ -69,10 +69,10 @@ enum Question {
 }
 
 /// Handles one JSON request from the playground page in the browser, and returns the JSON response.
-pub fn answer(question: &str, tell: Tell<'_>) -> Value {
+pub fn answer(question: &str, report: Tell<'_>) -> Value {
     let asked = serde_json::from_str(question)
         .map_err(|error| Problem::new(format!("the playground web page sent an invalid request: {error}")));
-    match asked.and_then(|asked| dispatch(asked, tell)) {
+    match asked.and_then(|asked| dispatch(asked, report)) {
         Ok(answer) => json!({ "answer": answer }),
         Err(problem) => {
             let all = std::iter::once(&problem).chain(&problem.more);
@@ -81,7 +81,7 @@ pub fn answer(question: &str, tell: Tell<'_>) -> Value {
     }
 }
 
-fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
+fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
     match question {
         Question::About {} => Ok(about()),
         Question::Matrix {} => matrix(),
@@ -112,7 +112,7 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             if let Some(ready) = beside {
                 // The user asked to compare two runs of the scenario. Report the first run's result before starting the
                 // second run, so that each run can have its own time limit.
-                tell(&first["came"]);
+                report(&first["came"]);
                 let mut second = run_with_trace(&ready, seed)?;
                 first["beside"] = second["came"].take();
                 first["trace"]["beside"] = second["trace"].take();
@@ -129,7 +129,7 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             eras.sort_by_key(|era| era.release);
             for era in eras {
                 let result = run(&ready, era, seed, false)?;
-                if !tell(&came(&ready, &result)) {
+                if !report(&came(&ready, &result)) {
                     break;
                 }
             }
@@ -139,16 +139,16 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             let ready = subject.validated()?;
             for seed in from..from.saturating_add(count) {
                 let result = run(&ready, first_era(&ready), seed, false)?;
-                if !tell(&came(&ready, &result)) {
+                if !report(&came(&ready, &result)) {
                     break;
                 }
             }
             Ok(Value::Null)
         }
         Question::Explore { subject, profile, from, count } => {
-            search::explore(&subject, &profile, from..from.saturating_add(count), tell)
+            search::explore(&subject, &profile, from..from.saturating_add(count), report)
         }
-        Question::Shrink { subject } => search::shrunk(&subject, tell),
+        Question::Shrink { subject } => search::shrunk(&subject, report),
     }
 }
 

@@ -4,12 +4,12 @@ use super::answer;
 use serde_json::{Value, json};
 
 fn ask(question: &Value) -> (Value, Vec<Value>) {
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     let answer = answer(&question.to_string(), &mut |one| {
-        told.push(one.clone());
+        reported.push(one.clone());
         true
     });
-    (answer, told)
+    (answer, reported)
 }
 
 fn story(name: &str) -> Value {
@@ -93,9 +93,9 @@ fn a_search_reports_progress_and_can_be_cancelled() {
     assert_eq!(left, 0);
     let question =
         json!({ "do": "explore", "subject": subject, "profile": "elections", "from": 1, "count": 2 });
-    let (answer, told) = ask(&question);
-    assert_eq!((answer, told.len()), (json!({ "answer": null }), 3));
-    assert_eq!((&told[0]["profile"], &told[1]["seed"]), (&json!("elections"), &json!(1)));
+    let (answer, reported) = ask(&question);
+    assert_eq!((answer, reported.len()), (json!({ "answer": null }), 3));
+    assert_eq!((&reported[0]["profile"], &reported[1]["seed"]), (&json!("elections"), &json!(1)));
 }
 
 #[test]
@@ -108,9 +108,9 @@ fn an_invalid_profile_is_rejected_as_on_the_command_line() {
     {
         let question =
             json!({ "do": "explore", "subject": subject, "profile": profile, "from": 1, "count": 1 });
-        let (answer, told) = ask(&question);
+        let (answer, reported) = ask(&question);
         assert!(
-            told.is_empty() && answer["text"].as_str().is_some_and(|text| text.contains(what)),
+            reported.is_empty() && answer["text"].as_str().is_some_and(|text| text.contains(what)),
             "{answer}"
         );
     }

@@ -14,7 +14,7 @@
 use super::facts::About;
 use super::observe::checkpointed_high_watermarks;
 use super::play::{Player, QUIET};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Offset, TopicPartition};
@@ -56,7 +56,8 @@ impl LateCheckpoints {
         let config =
             BrokerConfig::new(&player.recording.era, BrokerId(broker), &player.recording.settings).ok()?;
         let may_be_late = config.replica_fetch_wait_max + config.high_watermark_checkpoint_interval >= QUIET;
-        let is_follower = Look(&player.world).leader(partition).is_some_and(|leader| leader.0 != broker);
+        let is_follower =
+            ClusterView(&player.world).leader(partition).is_some_and(|leader| leader.0 != broker);
         let is_previous =
             self.previous.get(&(partition, broker)).is_some_and(|offset| offset.to_string() == recorded);
         (may_be_late && is_follower && is_previous).then(|| {

@@ -19,7 +19,7 @@ use super::race::{self, Race};
 use super::then::{Kind, Seen, Whole};
 use super::{answers, missing, observe};
 use crate::observers::trace::recorder::Recorder;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use crate::simulation::World;
@@ -172,7 +172,7 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
         player.world.recorder = Recorder::new(true);
         player.world.keep_moments();
-        player.world.recorder.begin(Look(&player.world).controller().0);
+        player.world.recorder.begin(ClusterView(&player.world).controller().0);
         player.world.begin_story();
         for (index, step) in recording.steps.iter().enumerate() {
             let words =

@@ -8,7 +8,7 @@ use super::file::Recording;
 use super::operation::Operation;
 use super::play::Player;
 use super::reader::At;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::source::Found;
 use crate::simulation::World;
 use kafka::command::{MemberCommand, NodeCommand};
@@ -60,7 +60,9 @@ impl Player<'_> {
     /// one more second for its members to commit their offsets.
     pub(super) fn describe(&mut self, group: &str) -> String {
         let is_stable = |player: &Player<'_>| {
-            Look(&player.world).group(group).is_some_and(|(_, group)| group.state == GroupState::Stable)
+            ClusterView(&player.world)
+                .group(group)
+                .is_some_and(|(_, group)| group.state == GroupState::Stable)
         };
         self.until(Micros::from_millis(60_000), &is_stable);
         self.run_for(LEAVING);
@@ -100,7 +102,7 @@ pub(super) fn recorded(of: &At<'_>, beside: &At<'_>) -> Result<String, Found> {
 /// Describes a consumer group of the simulated cluster as text. The format is the one that [`recorded`] uses for a
 /// group of a real cluster, so that the two can be compared.
 pub(super) fn shown(world: &World, name: &str) -> String {
-    let look = Look(world);
+    let look = ClusterView(world);
     let Some((node, group)) = look.group(name) else { return "no coordinator".to_owned() };
     let owned = |member: &kafka::group::metadata::Member| {
         let node = world.nodes.find(&node_name(&member.client));

@@ -4,7 +4,7 @@ use super::answers;
 use super::facts::{self, About, Facts, NOTHING};
 use super::observe_quorum;
 use crate::base::nodes::Status;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::disk::Disk;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -52,7 +52,7 @@ pub(super) fn alive(world: &World, found: &mut Facts) {
 }
 
 fn zookeeper(world: &World, found: &mut Facts) {
-    let look = Look(world);
+    let look = ClusterView(world);
     let (controller, epoch) = look.controller();
     let or_nothing = |number: Option<i32>| number.map_or(NOTHING.to_owned(), |number| number.to_string());
     found.insert(About::Controller, or_nothing(controller.map(|broker| broker.0)));
@@ -137,7 +137,7 @@ fn logs(world: &World, node: NodeId, broker: BrokerId, found: &mut Facts) {
             continue;
         }
         let directory = format!("{LOG_DIRECTORY}/{of}");
-        let batches = Look(world).batches_on_disk(node, of);
+        let batches = ClusterView(world).batches_on_disk(node, of);
         let cells: Vec<String> = batches.iter().map(cell).collect();
         let end = batches
             .last()
@@ -184,7 +184,7 @@ fn cell(batch: &RecordBatch) -> String {
 
 /// Formats the leader's OffsetsForLeaderEpoch result for an epoch. Returns `None` if the partition has no leader.
 pub(super) fn epoch_end(world: &World, of: TopicPartition, epoch: i32) -> Option<String> {
-    let node = world.nodes.broker_node(Look(world).leader(of)?)?;
+    let node = world.nodes.broker_node(ClusterView(world).leader(of)?)?;
     let question =
         EpochQuestion { partition: of, current_leader_epoch: None, leader_epoch: LeaderEpoch(epoch) };
     let partitions = vec![(of, world.nodes.broker(node)?.epoch_end(&question))];
@@ -203,6 +203,6 @@ pub(super) fn epoch_end(world: &World, of: TopicPartition, epoch: i32) -> Option
 
 /// Returns the high watermark of a partition's leader.
 pub(super) fn high_watermark(world: &World, of: TopicPartition) -> Option<Offset> {
-    let node = world.nodes.broker_node(Look(world).leader(of)?)?;
-    Some(Look(world).replica(node, of)?.high_watermark)
+    let node = world.nodes.broker_node(ClusterView(world).leader(of)?)?;
+    Some(ClusterView(world).replica(node, of)?.high_watermark)
 }

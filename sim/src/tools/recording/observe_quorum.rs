@@ -5,7 +5,7 @@ use super::facts::{About, Facts, NOTHING};
 use super::metadata_log;
 use super::then_quorum::{self, Agreed};
 use crate::base::nodes::Status;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition, ZkVersion};
 use kafka::log::batch::RecordBatch;
@@ -40,7 +40,7 @@ impl ActivitySnapshot {
 
 /// Takes a snapshot of the cluster's current state, for detecting changes.
 pub(super) fn activity_snapshot(world: &World) -> ActivitySnapshot {
-    let look = Look(world);
+    let look = ClusterView(world);
     let partitions = world.nodes.control_plane().partitions();
     let brokers = || world.nodes.broker_nodes();
     let replicas = brokers().flat_map(|(_, node)| partitions.iter().map(move |of| (node, *of)));
@@ -56,7 +56,7 @@ pub(super) fn activity_snapshot(world: &World) -> ActivitySnapshot {
 /// Reads the KRaft-specific state of the simulated cluster, such as the active controller and the metadata log, and
 /// adds it to `found`.
 pub(super) fn facts(world: &World, since: Offset, found: &mut Facts) {
-    let active = world.nodes.active_controller().and_then(|(node, _)| Look(world).broker_id(node));
+    let active = world.nodes.active_controller().and_then(|(node, _)| ClusterView(world).broker_id(node));
     found.insert(About::ActiveController, active.map_or(NOTHING.to_owned(), |id| id.to_string()));
     let (image, appended) = metadata_log::read(&longest_log(world), committed_to(world), since);
     found.extend(appended);
@@ -77,7 +77,8 @@ pub(super) fn committed_to(world: &World) -> Offset {
 
 /// Returns the most up-to-date metadata log among the controllers.
 fn longest_log(world: &World) -> Vec<RecordBatch> {
-    let logs = members(world).map(|(_, node)| Look(world).batches_on_disk(node, MetadataLog::partition()));
+    let logs =
+        members(world).map(|(_, node)| ClusterView(world).batches_on_disk(node, MetadataLog::partition()));
     let end = |log: &Vec<RecordBatch>| {
         log.last().map(|last| (last.header.partition_leader_epoch, last.header.last_offset()))
     };
@@ -85,7 +86,7 @@ fn longest_log(world: &World) -> Vec<RecordBatch> {
 }
 
 fn members(world: &World) -> impl Iterator<Item = (BrokerId, NodeId)> + '_ {
-    let of = |(node, _)| Some((Look(world).broker_id(node)?, node));
+    let of = |(node, _)| Some((ClusterView(world).broker_id(node)?, node));
     world.nodes.controllers().filter_map(of)
 }
 
@@ -145,7 +146,7 @@ pub(super) fn log_ends(world: &World) -> String {
     let is_more = |(_, node): &(BrokerId, NodeId)| members(world).all(|(_, member)| member != *node);
     let all = members(world).chain(world.nodes.broker_nodes().filter(is_more));
     let end = |node| {
-        let log = Look(world).batches_on_disk(node, MetadataLog::partition());
+        let log = ClusterView(world).batches_on_disk(node, MetadataLog::partition());
         log.last().map_or(0, |last| last.header.last_offset().0 + 1)
     };
     answers::log_ends(all.map(|(id, node)| (id.to_string(), end(node))).collect())

@@ -2,7 +2,7 @@
 
 use super::then_transactions::committed_offset;
 use super::transaction_facts::{AbortedShown, BatchShown, Holds, PartitionShown, Shown, StateShown};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use bytes::Bytes;
 use kafka::disk::Disk;
@@ -67,14 +67,14 @@ pub(super) fn shown(world: &World, since: Ends) -> Shown {
 
 /// Returns the log of a partition's leader, or of its first replica if it has no leader.
 fn leaders_log(world: &World, of: TopicPartition) -> Vec<RecordBatch> {
-    let look = Look(world);
+    let look = ClusterView(world);
     let leader = look.leader(of).or_else(|| look.assigned(of).first().copied());
     let node = leader.and_then(|leader| world.nodes.broker_node(leader));
     node.map_or(Vec::new(), |node| look.batches_on_disk(node, of))
 }
 
 fn partition(world: &World, of: TopicPartition) -> PartitionShown {
-    let look = Look(world);
+    let look = ClusterView(world);
     let leader = look.leader(of);
     let log = |node: NodeId| look.batches_on_disk(node, of).iter().map(batch).collect::<Vec<_>>();
     let node = |broker: BrokerId| world.nodes.broker_node(broker);

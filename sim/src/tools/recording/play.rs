@@ -19,7 +19,7 @@ use super::play_transactions::TransactionReplayState;
 use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER, Slow, has_delayed_effects};
 use super::{observe, observe_quorum};
 use crate::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Side};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::run::exceptions;
 use crate::simulation::{RunOptions, World};
 use kafka::command::{ClientError, Delivery, NodeCommand, OperatorError, Placement};
@@ -67,7 +67,7 @@ impl<'a> Player<'a> {
         let world = World::new(&spec, &RunOptions { seed: 0, record: false, check: true });
         let mut player = Player::of(recording, world, operator, reader);
         let up = |player: &Player<'_>| {
-            let look = Look(&player.world);
+            let look = ClusterView(&player.world);
             let active = player.world.nodes.brokers().any(|(_, broker)| broker.controller_epoch().is_some());
             active && player.recording.brokers.iter().all(|id| look.is_registered(BrokerId(*id)))
         };
@@ -96,7 +96,12 @@ impl<'a> Player<'a> {
 
     /// Returns the ids of the running brokers, including paused ones.
     pub fn running(&self) -> Vec<i32> {
-        self.recording.brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect()
+        self.recording
+            .brokers
+            .iter()
+            .copied()
+            .filter(|id| ClusterView(&self.world).runs(self.broker(*id)))
+            .collect()
     }
 
     /// Replays a recorded step and waits until the cluster is stable. Returns the results of the step's operations.
@@ -153,8 +158,9 @@ impl<'a> Player<'a> {
         for broker in brokers {
             self.world.submit(self.broker(*broker), NodeCommand::ShutDown);
         }
-        let down =
-            |player: &Player<'_>| brokers.iter().all(|id| !Look(&player.world).runs(player.broker(*id)));
+        let down = |player: &Player<'_>| {
+            brokers.iter().all(|id| !ClusterView(&player.world).runs(player.broker(*id)))
+        };
         self.until(PATIENCE, &down);
     }
 
@@ -242,7 +248,7 @@ impl<'a> Player<'a> {
 
     /// Returns whether all stopped brokers are no longer registered in ZooKeeper.
     fn no_dead_sessions(&self) -> bool {
-        let look = Look(&self.world);
+        let look = ClusterView(&self.world);
         self.recording
             .brokers
             .iter()
@@ -303,12 +309,12 @@ impl<'a> Player<'a> {
     fn restart(&mut self, brokers: &[i32], at_once: bool, race: &Race) {
         // If any of the brokers to restart is still running, shut it down first.
         let running: Vec<i32> =
-            brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect();
+            brokers.iter().copied().filter(|id| ClusterView(&self.world).runs(self.broker(*id))).collect();
         running.iter().for_each(|id| self.world.resume(self.broker(*id)));
         self.shut_down(&running);
         if !at_once && self.world.nodes.has_zookeeper() {
             let gone = |player: &Player<'_>| {
-                brokers.iter().all(|id| !Look(&player.world).is_registered(BrokerId(*id)))
+                brokers.iter().all(|id| !ClusterView(&player.world).is_registered(BrokerId(*id)))
             };
             self.until(PATIENCE, &gone);
         }

@@ -4,7 +4,7 @@
 use super::cluster::producer_name;
 use super::play::{PATIENCE, Player};
 use crate::base::nodes::Process;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::run::exceptions;
 use bytes::Bytes;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, SendId, StartAt};
@@ -25,7 +25,7 @@ impl Player<'_> {
         refresh_is_due: bool,
     ) -> NodeId {
         let node = self.world.nodes.find(&producer_name(settings)).expect("every producer has a node");
-        if !same_client || !Look(&self.world).runs(node) {
+        if !same_client || !ClusterView(&self.world).runs(node) {
             self.world.kill(node);
             self.world.restart(node);
         } else if refresh_is_due {

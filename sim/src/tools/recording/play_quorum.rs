@@ -17,7 +17,7 @@ use super::play::{CHECK_INTERVAL, PATIENCE, Player, QUIET};
 use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER};
 use super::race_quorum::may_be_awaited;
 use crate::base::nodes::{Process, Status};
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::simulation::{RunOptions, World};
 use kafka::admin::Operator;
 use kafka::command::NodeCommand;
@@ -79,7 +79,7 @@ impl<'a> Player<'a> {
     /// comparison.
     fn wait_for_brokers(&mut self) {
         let serves = |player: &Player<'_>| {
-            let look = Look(&player.world);
+            let look = ClusterView(&player.world);
             player.recording.brokers.iter().all(|id| look.is_registered(BrokerId(*id)))
         };
         assert!(self.until(PATIENCE, &serves), "the brokers must start once a controller is active");
@@ -108,7 +108,7 @@ impl<'a> Player<'a> {
 
     /// Returns the command for an operation that adds or removes a voter, or `None` for other operations.
     pub(super) fn voter_change(&self, operation: &Operation) -> Option<NodeCommand> {
-        let look = Look(&self.world);
+        let look = ClusterView(&self.world);
         Some(match operation {
             Operation::AddVoter(id) => NodeCommand::AddVoter(look.as_voter(self.broker(*id))),
             Operation::RemoveVoter(id) => {
@@ -120,7 +120,7 @@ impl<'a> Player<'a> {
 
     fn active(&self) -> Option<i32> {
         let (node, _) = self.world.nodes.active_controller()?;
-        Look(&self.world).broker_id(node).map(|id| id.0)
+        ClusterView(&self.world).broker_id(node).map(|id| id.0)
     }
 
     pub(super) fn step_of_quorum(&mut self, step: &Step, race: &Race) -> Facts {
@@ -190,7 +190,7 @@ impl<'a> Player<'a> {
     /// timeout. Also returns true if the quorum has no majority, since the controllers then cannot update
     /// registrations.
     fn is_as_expected(&self) -> bool {
-        let look = Look(&self.world);
+        let look = ClusterView(&self.world);
         let nodes = &self.world.nodes;
         let is_up = |id: i32| nodes.slot(self.broker(id)).status == Status::Up;
         let running = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));

@@ -21,7 +21,7 @@ use super::{observe, observe_quorum};
 use crate::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
 use crate::base::nodes::{Process, Status};
 use crate::engine::net::connection::Direction;
-use crate::scenarios::observe::Look;
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::run::exceptions;
 use crate::scenarios::run::internal_topics::{InternalTopic, of_groups, of_transactions};
 use crate::simulation::World;
@@ -167,7 +167,7 @@ impl Player<'_> {
     /// state must be unchanged for the duration `quiet`.
     fn wait_until_stable(&mut self, quiet: Micros) {
         let is_known = |player: &Player<'_>| {
-            let look = Look(&player.world);
+            let look = ClusterView(&player.world);
             player.recording.brokers.iter().all(|id| {
                 let is_up = player.world.nodes.slot(player.broker(*id)).status == Status::Up;
                 is_up == look.is_registered(BrokerId(*id))
@@ -206,7 +206,7 @@ impl Player<'_> {
         let versions = [&self.recording.era, &self.recording.client_era]
             .map(|era| ApiKey::OffsetFetch.newest_version(era.release).unwrap_or(0));
         let asks_again = versions.iter().all(|version| *version >= REQUIRES_STABLE);
-        let look = Look(&self.world);
+        let look = ClusterView(&self.world);
         let mut found = Facts::new();
         for about in asked {
             let About::Committed(group, of) = about else { continue };

@@ -36,7 +36,7 @@ use crate::observers::checkers::properties::{
     stable_offset_monotone, weak_isr,
 };
 use crate::observers::checkers::{Checks, Context, Finding};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};

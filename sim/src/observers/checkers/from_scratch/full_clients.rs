@@ -17,7 +17,7 @@ use crate::observers::checkers::properties::{
     acked_durable, committed_read, consistent_read, definite_error, end_offset_monotone, no_silent_gap,
     offset_unique, producer_order, read_below_high_watermark, reset_for_cause, start_is_told,
 };
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;

@@ -10,7 +10,7 @@ use crate::observers::checkers::properties::{
     stopped_in_turn,
 };
 use crate::observers::checkers::{Checks, Finding};
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;

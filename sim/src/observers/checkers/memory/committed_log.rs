@@ -18,7 +18,7 @@ use super::shared_index::SharedIndex;
 use super::shared_list::SharedList;
 use crate::observers::checkers::properties::isr_shrinks::Behind;
 use crate::observers::checkers::properties::stopped_in_turn::{Untimely, is_untimely};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::SendId;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::leader_epochs::EpochEntry;

@@ -14,7 +14,7 @@ use crate::base::facts::LifeEvent;
 use crate::base::nodes::{NodeSlot, Nodes, Process, Status};
 use crate::observers::checkers::properties::restart_keeps;
 use kafka::broker::Broker;
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;

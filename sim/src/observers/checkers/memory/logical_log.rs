@@ -12,7 +12,7 @@
 
 use super::cleanup::{CleanupHistory, Removal, RemovalCause, Stored, first_at};
 use super::committed_log::{CommittedLog, Log, Seen, find, holding};
-use kafka::broker::view::ReplicaView;
+use kafka::broker::replica::view::ReplicaView;
 use kafka::command::Delivery;
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};

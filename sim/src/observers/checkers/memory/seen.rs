@@ -1,7 +1,7 @@
 //! Updates the checkers' copy of a replica's state and log from the broker after an event.
 
 use super::committed_log::{Log, Seen};
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 

@@ -13,7 +13,7 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log};
 use crate::observers::checkers::memory::history::Change;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;

@@ -21,7 +21,7 @@ use crate::observers::checkers::memory::cleanup::{CleanupHistory, first_at};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, first_disagreement};
 use crate::observers::checkers::memory::contents::{Entry, Held, Marker, key_name};
 use bytes::Bytes;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 use std::collections::{BTreeMap, BTreeSet};

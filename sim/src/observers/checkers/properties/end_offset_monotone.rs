@@ -5,7 +5,7 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::history::History;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};

@@ -10,7 +10,7 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
-use kafka::broker::view::ReplicaView;
+use kafka::broker::replica::view::ReplicaView;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};
 

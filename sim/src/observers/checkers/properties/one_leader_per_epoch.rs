@@ -3,7 +3,7 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {

@@ -12,7 +12,7 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::facts::Handed;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::history::{Change, History};
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};

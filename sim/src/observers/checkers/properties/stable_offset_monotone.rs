@@ -6,7 +6,7 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
-use kafka::broker::view::{ReplicaView, Role};
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use std::collections::BTreeMap;

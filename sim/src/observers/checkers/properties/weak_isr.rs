@@ -6,7 +6,7 @@ use crate::observers::checkers::memory::committed_log::{
     CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike,
 };
 use crate::observers::checkers::memory::history::Change;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 use kafka::ids::Offset;
 

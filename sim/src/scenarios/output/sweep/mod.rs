@@ -5,11 +5,12 @@
 //! do not apply. A run continues after a failed `expect` step. The failure is reported in the `as expected` column and
 //! below the table.
 //!
-//! The first columns show the effects on clients ([`crate::simulation::figures`]): lost, failed and unanswered records, the longest
-//! wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks all writes
-//! would look safe, because it loses no records. Other statistics get a column only if they differ between rows.
-//! Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has them.
-//! If a `machines` step limits the brokers' hardware, the table also shows the busiest broker's load and ISR changes.
+//! The first columns show the effects on clients ([`crate::simulation::figures`]): lost, failed and unanswered records,
+//! the longest wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks
+//! all writes would look safe, because it loses no records. Other statistics get a column only if they differ between
+//! rows. Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has
+//! them. If a `machines` step limits the brokers' hardware, the table also shows the busiest broker's load and ISR
+//! changes.
 //!
 //! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
 //! ([`Spread`]). Rates are averaged over the simulated time from the end of cluster startup to the end of the run. A
@@ -191,8 +192,8 @@ impl Row {
             // Omit the JSON keys that compare the run with the result that the scenario file expects. That expected
             // result does not apply to a run with overridden settings.
             let left_out = ["expected", "as_expected", "differences", "unmet"];
-            let told = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
-            object.extend(told.map(|(key, value)| (key.clone(), value.clone())));
+            let entries = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
+            object.extend(entries.map(|(key, value)| (key.clone(), value.clone())));
         }
         object
     }

@@ -141,11 +141,11 @@ impl Spread {
         let verdicts: Vec<String> = match &kinds[..] {
             [only] => vec![only.verdict.to_owned()],
             many => {
-                let told =
+                let entries =
                     many.iter().map(|Kind { verdict: outcome, runs: run_count, first: example_seed }| {
                         format!("{outcome} ({run_count} of {total_runs}, seed {example_seed})")
                     });
-                told.collect()
+                entries.collect()
             }
         };
         let expected = match (self.missed().0, self.ended()) {

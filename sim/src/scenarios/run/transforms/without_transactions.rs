@@ -23,7 +23,7 @@ pub(super) struct Output {
     unacknowledged: BTreeSet<SendId>,
     has_failed: bool,
     /// Whether the consumer was told that the output of its last `poll` is flushed.
-    is_flush_told: bool,
+    has_resumed_after_flush: bool,
 }
 
 impl Transform {
@@ -35,7 +35,7 @@ impl Transform {
                 output.has_failed |= output.unacknowledged.remove(send)
             }
             Delivery::Polled { partition, from, .. } if node == self.consumer => {
-                output.is_flush_told = false;
+                output.has_resumed_after_flush = false;
                 // After a seek, `poll` returns the unprocessed records again.
                 let is_repeated = |it: &ToSend| !it.is_done && it.of.0 == *partition && it.of.1 >= *from;
                 self.returned.results.retain(|result| !is_repeated(result));
@@ -90,12 +90,15 @@ impl Runner<'_> {
         if own.guarantee == Guarantee::Flushes && own.output.has_failed {
             return self.end_transform(index);
         }
-        if application.awaits_flush() && own.output.unacknowledged.is_empty() && !own.output.is_flush_told {
-            own.output.is_flush_told = true;
+        if application.awaits_flush()
+            && own.output.unacknowledged.is_empty()
+            && !own.output.has_resumed_after_flush
+        {
+            own.output.has_resumed_after_flush = true;
             let consumer = own.consumer;
-            self.tell(consumer, MemberCommand::Poll(true));
+            self.command_member(consumer, MemberCommand::Poll(true));
             if self.applications.away.contains(&consumer) {
-                self.tell(consumer, MemberCommand::Poll(false));
+                self.command_member(consumer, MemberCommand::Poll(false));
             }
         }
     }

@@ -6,7 +6,7 @@
 use crate::base::nodes::Status;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::simulation::World;
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::log::partition_log::BatchInfo;
 
 /// The abstract state of a replica at two levels of detail. Each is a number with a digit for each relation.
