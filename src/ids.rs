@@ -7,11 +7,13 @@ use std::ops::{Add, AddAssign, Sub};
 use std::sync::{Mutex, MutexGuard};
 
 /// The producer id and epoch that identify the writer of a batch (`ProducerIdAndEpoch`).
+#[doc(hidden)]
 pub type ProducerIdAndEpoch = (i64, i16);
 
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
         $(#[$doc])*
+        #[doc(hidden)]
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
         pub struct $name(pub $inner);
         impl fmt::Debug for $name {
@@ -99,6 +101,7 @@ fn parse_uuid(text: &str) -> Option<u128> {
 macro_rules! uuid {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
+        #[doc(hidden)]
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
         pub struct $name(pub u128);
         impl $name {
@@ -223,6 +226,7 @@ impl Sub for Offset {
 /// The type is one pointer, half the size of a `&str`. The size matters because nearly every request, response and
 /// piece of broker state contains a topic name.
 #[derive(Copy, Clone)]
+#[doc(hidden)]
 pub struct Topic(&'static &'static str);
 
 /// Locks the table of all interned topic names.
@@ -309,11 +313,14 @@ impl fmt::Debug for Topic {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
     /// The topic that the partition belongs to.
+    #[doc(hidden)]
     pub topic: Topic,
     /// The partition's number, from 0.
+    #[doc(hidden)]
     pub partition: i32,
 }
 
+#[doc(hidden)]
 impl TopicPartition {
     /// The partition number of a record that has no partition (`RecordMetadata.UNKNOWN_PARTITION`). The producer has
     /// not chosen one yet, or the send failed before it did.

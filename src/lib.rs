@@ -1,22 +1,11 @@
 //! An Apache Kafka cluster as sans-IO state machines: brokers, the controller, ZooKeeper, producers and consumers.
 //!
 //! This crate never reads a clock, opens a socket or a file, generates random numbers or spawns a thread. A node gets
-//! time, disk and randomness through [`node::Env`], one step at a time. Any driver that follows the contract in
-//! [`node`] can run a cluster. The driver in `sim/` runs it in one thread, from one seed.
+//! time, disk and randomness through its environment, one step at a time. Any driver that follows the contract in
+//! `src/node.rs` can run a cluster. The driver in `sim/` runs it in one thread, from one seed.
 //!
-//! The modules, in reading order:
-//!
-//! 1. [`node`] is the contract between a node and its driver. [`command`], [`disk`], [`time`], [`ids`] and [`error`]
-//!    define the types that it uses.
-//! 2. [`era`] and [`rules`] describe the differences between releases. [`messages`] has the requests and responses,
-//!    [`note`] the events that nodes report, and [`config`] their settings. The private module `common` has the types
-//!    that this base layer shares with the processes.
-//! 3. [`log`] is a partition's log on disk. [`broker`] hosts partitions, [`controller`] elects their leaders, and
-//!    [`zookeeper`] stores the cluster's metadata.
-//! 4. [`metadata`] and [`raft`] are the replicated metadata log of KRaft clusters, and [`quorum`] is their controller.
-//! 5. [`client`] is the code that [`producer`] and [`consumer`] share. [`group`] is the group coordinator, and
-//!    [`admin`] has the admin tools.
-//! 6. `wire`, behind the feature of that name, translates the frames of real clients into [`messages`] and back.
+//! These pages show what a test of the simulator `trial` reads. Other items of earlier releases keep working, but are
+//! hidden.
 //!
 //! A release is modelled as a set of rules, each of which decides one behaviour:
 //!
@@ -31,40 +20,81 @@
 //! assert_eq!(new.rules.truncation.to_string(), "to-epoch-end");
 //! ```
 
+// The modules, in reading order:
+//
+// 1. `node` is the contract between a node and its driver. `command`, `disk`, `time`, `ids` and `error`
+//    define the types that it uses.
+// 2. `era` and `rules` describe the differences between releases. `messages` has the requests and responses,
+//    `note` the events that nodes report, and `config` their settings. The private module `common` has the types
+//    that this base layer shares with the processes.
+// 3. `log` is a partition's log on disk. `broker` hosts partitions, `controller` elects their leaders, and
+//    `zookeeper` stores the cluster's metadata.
+// 4. `metadata` and `raft` are the replicated metadata log of KRaft clusters, and `quorum` is their controller.
+// 5. `client` is the code that `producer` and `consumer` share. `group` is the group coordinator, and
+//    `admin` has the admin tools.
+// 6. `wire`, behind the feature of that name, translates the frames of real clients into `messages` and back.
+
+#[doc(hidden)]
 pub mod admin;
 pub mod broker;
+#[doc(hidden)]
 pub mod client;
+#[doc(hidden)]
 pub mod command;
 mod common;
 mod compat;
+#[doc(hidden)]
 pub mod config;
+#[doc(hidden)]
 pub mod consumer;
+#[doc(hidden)]
 pub mod controller;
+#[doc(hidden)]
 pub mod coordinator;
+#[doc(hidden)]
 pub mod disk;
 pub mod era;
+#[doc(hidden)]
 pub mod error;
+#[doc(hidden)]
 pub mod fixes;
+#[doc(hidden)]
 pub mod group;
+#[doc(hidden)]
 pub mod hash_order;
 pub mod ids;
+#[doc(hidden)]
 pub mod java_map;
+#[doc(hidden)]
 pub mod log;
+#[doc(hidden)]
 pub mod messages;
+#[doc(hidden)]
 pub mod metadata;
+#[doc(hidden)]
 pub mod node;
+#[doc(hidden)]
 pub mod note;
+#[doc(hidden)]
 pub mod partition_map;
+#[doc(hidden)]
 pub mod phases;
+#[doc(hidden)]
 pub mod producer;
+#[doc(hidden)]
 pub mod quorum;
 mod quota;
+#[doc(hidden)]
 pub mod raft;
+#[doc(hidden)]
 pub mod rules;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod time;
+#[doc(hidden)]
 pub mod transaction;
 #[cfg(feature = "wire")]
+#[doc(hidden)]
 pub mod wire;
+#[doc(hidden)]
 pub mod zookeeper;

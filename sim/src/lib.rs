@@ -60,4 +60,5 @@ pub use kafka;
 #[cfg(all(feature = "proptest", not(target_family = "wasm")))]
 pub use library::strategies;
 #[cfg(not(target_family = "wasm"))]
+#[doc(inline)]
 pub use library::{explore, scenario};

@@ -269,6 +269,7 @@ impl super::DataPlane {
     }
 }
 
+#[doc(hidden)]
 impl Broker {
     /// Tells the broker the `client.id` of each producer and consumer, which Kafka sends in every request header.
     /// Quotas apply only to these nodes.

@@ -19,25 +19,33 @@ mod cluster_metadata;
 #[cfg(test)]
 mod cluster_tests;
 mod configs;
+#[doc(hidden)]
 pub mod control;
 mod coordinator_log;
+#[doc(hidden)]
 pub mod data_plane;
 mod dynamic_defaults;
+#[doc(hidden)]
 pub mod follower;
 mod groups;
 mod heap;
 mod phases;
 mod produce_checks;
+#[doc(hidden)]
 pub mod replica;
 mod threads;
 mod transactions;
 mod txn_markers;
 mod verification;
 
+#[doc(hidden)]
 pub use crate::compat::broker_paths::*;
+#[doc(hidden)]
 pub use control::zookeeper::{CarriedOut, Control};
 
+#[doc(hidden)]
 pub use crate::common::client_quota::ClientQuota;
+#[doc(hidden)]
 pub use crate::quota::QuotaReplay;
 
 use crate::command::NodeCommand;
@@ -83,6 +91,7 @@ pub struct Broker {
 
 impl Broker {
     /// Creates a broker in ZooKeeper mode that has not started. `node` is its network address.
+    #[doc(hidden)]
     pub fn new(config: BrokerConfig, era: Era, node: NodeId) -> Broker {
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::ZooKeeper(ZooKeeperControl::new(&config, &era, node));
@@ -96,6 +105,7 @@ impl Broker {
     }
 
     /// Creates a broker in KRaft mode that has not started, for this controller quorum.
+    #[doc(hidden)]
     pub fn in_quorum(config: BrokerConfig, mut era: Era, node: NodeId, quorum: &Arc<QuorumConfig>) -> Broker {
         era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
@@ -110,6 +120,7 @@ impl Broker {
     }
 
     /// Returns the broker's metadata image, or `None` in ZooKeeper mode.
+    #[doc(hidden)]
     pub fn metadata_image(&self) -> Option<&MetadataImage> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -118,6 +129,7 @@ impl Broker {
     }
 
     /// Returns the KRaft controller and its Raft client, if this node is both broker and controller.
+    #[doc(hidden)]
     pub fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -127,6 +139,7 @@ impl Broker {
 
     /// Returns the Raft client that reads the metadata log and the offset of the last replayed record, or `None` in
     /// ZooKeeper mode.
+    #[doc(hidden)]
     pub fn metadata_log(&self) -> Option<(&RaftClient, Offset)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -135,11 +148,13 @@ impl Broker {
     }
 
     /// Returns whether [`Broker::use_wrong_cluster_id`] has changed the broker's cluster id.
+    #[doc(hidden)]
     pub fn has_wrong_cluster_id(&self) -> bool {
         matches!(&self.control, ControlPlane::KRaft(control) if control.has_wrong_cluster_id())
     }
 
     /// Gives a KRaft broker that has never run the id of another cluster, so that the controllers refuse its fetches.
+    #[doc(hidden)]
     pub fn use_wrong_cluster_id(&mut self) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.use_wrong_cluster_id();
@@ -155,16 +170,19 @@ impl Broker {
     }
 
     /// Returns the broker's `broker.id`.
+    #[doc(hidden)]
     pub fn id(&self) -> BrokerId {
         self.data.config.id
     }
 
     /// Returns the broker's `broker.rack`.
+    #[doc(hidden)]
     pub fn rack(&self) -> Option<&str> {
         self.data.config.rack.as_deref()
     }
 
     /// Returns the broker's default for `unclean.leader.election.enable`.
+    #[doc(hidden)]
     pub fn allows_unclean_elections(&self) -> bool {
         match &self.control {
             ControlPlane::ZooKeeper(_) => self.data.config.topic_defaults.unclean_leader_election,
@@ -173,22 +191,26 @@ impl Broker {
     }
 
     /// Returns whether the broker is still starting and its ports are closed.
+    #[doc(hidden)]
     pub fn is_closed(&self) -> bool {
         !self.control.is_running() && !self.control.is_closing() && self.control.refuses_while_starting()
     }
 
     /// Returns whether the broker serves requests: it has finished starting, and has not closed its ports to shut down.
+    #[doc(hidden)]
     pub fn is_serving(&self) -> bool {
         self.control.is_running() && !self.control.is_closing()
     }
 
     /// Returns whether the broker has closed its ports to shut down.
+    #[doc(hidden)]
     pub fn is_closing(&self) -> bool {
         self.control.is_closing()
     }
 
     /// Tells a starting broker that it needs `time` to load its logs. Kafka registers with the KRaft controller first,
     /// so that time does not count towards `initial.broker.registration.timeout.ms`.
+    #[doc(hidden)]
     pub fn allow_for_loading(&mut self, time: Micros) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.postpone_registration_timeout(time);
@@ -196,27 +218,32 @@ impl Broker {
     }
 
     /// Returns the number of partitions in one of the broker's fetch sessions.
+    #[doc(hidden)]
     pub fn fetch_session_size(&self, session: i32) -> Option<usize> {
         self.data.replicas.fetch_sessions.size_of(session)
     }
 
     /// Returns the size of the log segments that the broker recovered when it started.
+    #[doc(hidden)]
     pub fn recovered_bytes(&self) -> u64 {
         self.data.replicas.partitions.values().map(|replica| replica.log.recovered_bytes()).sum()
     }
 
     /// Returns whether the broker has deadlocked during a shutdown: its ports are closed, but the process never exits.
     /// This happens in Kafka 0.10.2 when a replica fetcher starts the shutdown (rule `halting-follower`).
+    #[doc(hidden)]
     pub fn hangs(&self) -> bool {
         self.with_zookeeper().is_some_and(ZooKeeperControl::hangs)
     }
 
     /// Returns the newest controller epoch that this incarnation of the broker has accepted.
+    #[doc(hidden)]
     pub fn obeyed_controller(&self) -> ControllerEpoch {
         self.control.obeyed_controller()
     }
 
     /// Returns the last request from the controller that the broker has applied since it started.
+    #[doc(hidden)]
     pub fn carried_out(&self) -> CarriedOut {
         self.with_zookeeper().map(ZooKeeperControl::carried_out).unwrap_or_default()
     }
@@ -224,18 +251,21 @@ impl Broker {
     /// Returns the time at which the leader's periodic check for lagging followers was last due, together with
     /// `replica.lag.time.max.ms`. Returns `None` if this broker does not lead the partition, or while the partition has
     /// a pending ISR change.
+    #[doc(hidden)]
     pub fn lag_check(&self, partition: TopicPartition) -> Option<(Time, Micros)> {
         self.data.replicas.last_lag_check(partition)
     }
 
     /// Returns whether a Produce request for this partition is still waiting in the purgatory, although all its records
     /// have been replicated.
+    #[doc(hidden)]
     pub fn has_completable_produce(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_completable_produce(partition)
     }
 
     /// Returns the metric `PurgatorySize` of the Produce or Fetch purgatory, and `None` for any other API. A request
     /// counts once for each partition that it watches, and also after its completion until it is purged.
+    #[doc(hidden)]
     pub fn purgatory_size(&self, api: ApiKey) -> Option<usize> {
         match api {
             ApiKey::Produce => Some(self.data.replicas.produces.watch_entries()),
@@ -246,6 +276,7 @@ impl Broker {
 
     /// Returns the metric `NumDelayedOperations` of the Produce or Fetch purgatory, and `None` for any other API. The
     /// metric is the number of requests that are waiting.
+    #[doc(hidden)]
     pub fn delayed_operations(&self, api: ApiKey) -> Option<usize> {
         match api {
             ApiKey::Produce => Some(self.data.replicas.produces.delayed()),
@@ -256,6 +287,7 @@ impl Broker {
 
     /// Makes the broker report events about the timer tasks of delayed Produce requests, without changing its
     /// behaviour.
+    #[doc(hidden)]
     pub fn report_timer_tasks(&mut self) {
         self.data.replicas.produces.reports_timer_tasks = true;
     }
@@ -266,28 +298,33 @@ impl Broker {
     }
 
     /// Returns whether the controller in this broker considers `broker` live and not shutting down.
+    #[doc(hidden)]
     pub fn controller_knows(&self, broker: BrokerId) -> bool {
         self.with_zookeeper().is_some_and(|control| control.controller().knows_live(broker))
     }
 
     /// The replica of a partition, if this broker hosts one.
+    #[doc(hidden)]
     pub fn replica(&self, partition: TopicPartition) -> Option<ReplicaView<'_>> {
         self.data.replicas.partition(partition).map(|replica| replica.view(&self.data.era.rules))
     }
 
     /// Returns the time, by this broker's wall clock, at which a follower last fetched a partition that this broker
     /// leads.
+    #[doc(hidden)]
     pub fn last_fetch(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         self.data.replicas.last_fetch(partition, follower)
     }
 
     /// Returns whether a replication throttle of this broker is slowing down a follower of a partition at the time
     /// `now`. The follower may be this broker.
+    #[doc(hidden)]
     pub fn is_throttling(&self, partition: TopicPartition, follower: BrokerId, now: Time) -> bool {
         self.data.replicas.is_throttling(partition, follower, now)
     }
 
     /// Returns the broker's current response to a Metadata request of this version.
+    #[doc(hidden)]
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         self.data.metadata(request, version)
     }
@@ -296,81 +333,96 @@ impl Broker {
     ///
     /// # Errors
     /// The error that the response would contain.
+    #[doc(hidden)]
     pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
         self.data.replicas.epoch_end(question)
     }
 
     /// Returns whether the log cleaner skips a partition, because it failed to compact it.
+    #[doc(hidden)]
     pub fn is_uncleanable(&self, partition: TopicPartition) -> bool {
         self.data.replicas.cleaner.is_uncleanable(partition)
     }
 
     /// Returns the number of log cleaner threads that have died since the broker started.
+    #[doc(hidden)]
     pub fn dead_cleaner_threads(&self) -> u32 {
         self.data.replicas.cleaner.dead_threads
     }
 
     /// Returns the metric `max-dirty-percent`: the highest dirty ratio that the log cleaner found when it last looked
     /// for a log to clean. Returns `None` if the cleaner is disabled.
+    #[doc(hidden)]
     pub fn max_dirty_percent(&self) -> Option<u64> {
         self.data.replicas.max_dirty_percent()
     }
 
     /// Returns the time at which the log cleaner last looked for a log to clean, or `None` if the cleaner is disabled.
+    #[doc(hidden)]
     pub fn last_cleaner_run(&self, now: Time) -> Option<Time> {
         self.data.replicas.last_cleaner_run(now)
     }
 
     /// Returns whether the broker has dropped its replica of a partition, or has not created it, because of a failed
     /// log directory.
+    #[doc(hidden)]
     pub fn is_replica_offline(&self, partition: TopicPartition) -> bool {
         self.data.replicas.is_offline(partition) && self.data.replicas.partition(partition).is_none()
     }
 
     /// Returns whether the log directory of this partition's replica has failed. Unlike [`Broker::is_replica_offline`],
     /// this also holds for the failure that halts the broker.
+    #[doc(hidden)]
     pub fn has_failed_directory(&self, partition: TopicPartition) -> bool {
         self.is_replica_offline(partition) || self.data.replicas.is_in_fatal_directory(partition)
     }
 
     /// Returns whether the broker has two logs for this partition, because it found logs with different topic ids at
     /// start-up. The broker keeps both until the cluster metadata shows which one belongs to a deleted topic.
+    #[doc(hidden)]
     pub fn has_two_logs(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_namesake(partition)
     }
 
     /// Returns the broker's configured log directories.
+    #[doc(hidden)]
     pub fn log_directories(&self) -> &LogDirsConfig {
         &self.data.config.log_dirs
     }
 
     /// Returns the paths of the log directories that have failed since the broker started.
+    #[doc(hidden)]
     pub fn offline_directories(&self) -> impl Iterator<Item = &str> {
         let paths = self.data.config.log_dirs.paths.iter().enumerate();
         paths.filter(|(directory, _)| self.data.replicas.has_failed(*directory)).map(|(_, path)| &**path)
     }
 
     /// Returns the future log of a replica that is moving to another log directory.
+    #[doc(hidden)]
     pub fn future_log(&self, partition: TopicPartition) -> Option<&PartitionLog> {
         self.data.replicas.moves.future_log(partition)
     }
 
     /// Returns the broker's group coordinator.
+    #[doc(hidden)]
     pub fn groups(&self) -> &GroupCoordinator {
         &self.data.groups
     }
 
     /// Returns the broker's transaction coordinator, if it has been created.
+    #[doc(hidden)]
     pub fn transactions(&self) -> Option<&TransactionCoordinator> {
         self.data.transaction_coordinator()
     }
 
     /// Returns the cluster's `transaction.version` level, as known to this broker.
+    #[doc(hidden)]
     pub fn transaction_version(&self) -> i16 {
         self.data.transaction_version
     }
 
     /// Returns the partitions that this broker hosts, in sorted order.
+    #[doc(hidden)]
     pub fn partitions(&self) -> Vec<TopicPartition> {
         self.data.replicas.partitions.keys().collect()
     }

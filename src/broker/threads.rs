@@ -21,6 +21,7 @@ impl DataPlane {
     }
 }
 
+#[doc(hidden)]
 impl Broker {
     /// Returns the current settings of the broker's socket server and thread pools.
     pub fn threads(&self) -> &ThreadConfig {

@@ -405,7 +405,7 @@ mod tests {
         let mut operator = Operator::in_quorum(Era::parse("3.9").unwrap(), vec![NodeId(1)]);
         let start = NodeCommand::from(operator.prepare_unregistration(BrokerId(4)));
         operator.prepare_unregistration(BrokerId(5));
-        let mut resolve = |command: &NodeCommand| operator.prepared.resolve(command.clone());
+        let mut resolve = |command: &NodeCommand| operator.resolve_prepared(command.clone());
         for other in [
             NodeCommand::CancelReassignments(vec![TopicPartition::new("t", 0)]),
             NodeCommand::ReassignPartitions(BTreeMap::new()),

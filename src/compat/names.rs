@@ -28,6 +28,7 @@ impl Consumer {
     }
 }
 
+#[doc(hidden)]
 impl Broker {
     /// Deprecated alias of the method `has_completable_produce`.
     #[deprecated(note = "this method was renamed to `has_completable_produce`")]

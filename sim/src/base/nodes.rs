@@ -188,8 +188,10 @@ pub(crate) fn is_external_name(name: &str) -> bool {
 #[derive(Clone, Default)]
 pub struct Nodes {
     /// The name, status and process of each node. The index is the `NodeId`.
+    #[doc(hidden)]
     pub slots: Vec<NodeSlot>,
     /// The current virtual time.
+    #[doc(hidden)]
     pub now: Time,
     /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
     pub(crate) agreed: Option<Arc<Agreed>>,
@@ -211,6 +213,7 @@ impl Nodes {
     }
 
     /// Returns the name, status and process of a node.
+    #[doc(hidden)]
     pub fn slot(&self, node: NodeId) -> &NodeSlot {
         &self.slots[usize::from(node.0)]
     }
@@ -221,11 +224,13 @@ impl Nodes {
     }
 
     /// Returns the node with the given name.
+    #[doc(hidden)]
     pub fn find(&self, name: &str) -> Option<NodeId> {
         self.slots.iter().position(|slot| &*slot.name == name).map(|index| NodeId(index as u16))
     }
 
     /// Returns the broker on a node, if it is running or paused.
+    #[doc(hidden)]
     pub fn broker(&self, node: NodeId) -> Option<&Broker> {
         let slot = self.slot(node);
         match (&*slot.process, slot.status) {
@@ -246,6 +251,7 @@ impl Nodes {
     /// Returns whether a node refuses a connection because its broker is still starting. Only connections to the broker
     /// are refused: a combined broker and KRaft controller already accepts connections to its controller. `channel`
     /// gives the kind of connection.
+    #[doc(hidden)]
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
         let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
@@ -253,6 +259,7 @@ impl Nodes {
 
     /// Returns a broker's replica of a partition. Returns `None` if the broker has no replica, or if the replica's log
     /// has the topic id of a deleted topic.
+    #[doc(hidden)]
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
         // Exclude a replica of a deleted topic: its topic id differs from the one in the cluster metadata. The metadata
@@ -271,6 +278,7 @@ impl Nodes {
     }
 
     /// Returns the broker id and node of every broker, whether or not it is running.
+    #[doc(hidden)]
     pub fn broker_nodes(&self) -> impl Iterator<Item = (BrokerId, NodeId)> + '_ {
         self.slots.iter().enumerate().filter_map(|(index, slot)| match &*slot.process {
             Process::Broker(broker) => Some((broker.id(), NodeId(index as u16))),
@@ -279,6 +287,7 @@ impl Nodes {
     }
 
     /// Returns the node of the broker or KRaft controller with this id. Brokers and controllers never share an id.
+    #[doc(hidden)]
     pub fn broker_node(&self, id: BrokerId) -> Option<NodeId> {
         let broker = self.broker_nodes().find(|(broker, _)| *broker == id).map(|(_, node)| node);
         broker.or_else(|| {
@@ -289,6 +298,7 @@ impl Nodes {
     }
 
     /// Returns the custom process of a node, if it has the type `T`.
+    #[doc(hidden)]
     pub fn custom<T: 'static>(&self, node: NodeId) -> Option<&T> {
         match &*self.slot(node).process {
             Process::Custom(custom) => (**custom).as_any().downcast_ref(),
@@ -298,6 +308,7 @@ impl Nodes {
 
     /// Returns the cluster metadata, from ZooKeeper or from the KRaft metadata log.
     #[inline]
+    #[doc(hidden)]
     pub fn control_plane(&self) -> &dyn ControlPlane {
         match &self.agreed {
             Some(agreed) => &**agreed,
@@ -311,11 +322,13 @@ impl Nodes {
     }
 
     /// Returns whether the cluster uses ZooKeeper.
+    #[doc(hidden)]
     pub fn has_zookeeper(&self) -> bool {
         self.agreed.is_none()
     }
 
     /// Returns the node and name of every KRaft controller, whether or not it is running.
+    #[doc(hidden)]
     pub fn controllers(&self) -> impl Iterator<Item = (NodeId, &str)> {
         let slots = self.slots.iter().enumerate();
         let of_quorum = slots.filter(|(_, slot)| slot.process.as_controller().is_some());
@@ -324,6 +337,7 @@ impl Nodes {
 
     /// Returns the KRaft controller on a node and its Raft client, if the process is running or paused.
     #[inline]
+    #[doc(hidden)]
     pub fn quorum_controller(&self, node: NodeId) -> Option<(&QuorumController, &RaftClient)> {
         let slot = self.slot(node);
         slot.process.as_controller().filter(|_| slot.status != Status::Down)
@@ -331,6 +345,7 @@ impl Nodes {
 
     /// Returns the node that considers itself the active controller. Of several, returns the one with the highest
     /// epoch.
+    #[doc(hidden)]
     pub fn active_controller(&self) -> Option<(NodeId, ControllerEpoch)> {
         let active = |index: usize| {
             let node = NodeId(index as u16);
@@ -358,6 +373,7 @@ impl Nodes {
 
     /// Returns ZooKeeper. A KRaft cluster also has a ZooKeeper node, which never starts.
     #[inline]
+    #[doc(hidden)]
     pub fn zookeeper(&self) -> &ZooKeeper {
         match &*self.slots[0].process {
             Process::ZooKeeper(zookeeper) => zookeeper,

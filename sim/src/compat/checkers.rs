@@ -1,25 +1,32 @@
-//! The released module `trial::checkers`.
+//! The violations of properties that a run reports.
 
+#[doc(hidden)]
 pub use crate::base::facts::{Handed, LifeEvent, Observed};
-pub use crate::observers::checkers::{
-    Checks, Context, Finding, PROPERTIES, PropertyInfo, PropertyKind, Violation,
-};
+pub use crate::observers::checkers::Violation;
+#[doc(hidden)]
+pub use crate::observers::checkers::{Checks, Context, Finding, PROPERTIES, PropertyInfo, PropertyKind};
+#[doc(hidden)]
 pub use {from_scratch::*, memory::*, properties::*};
 
+#[doc(hidden)]
 pub mod audit;
 
+#[doc(hidden)]
 pub mod client_side {
     pub use crate::observers::checkers::client_side::{Anomaly, Kind, anomalies, duplicates_and_disorder};
 }
 
+#[doc(hidden)]
 pub mod consumed {
     pub use crate::observers::checkers::consumed::Consumed;
 }
 
+#[doc(hidden)]
 pub mod excuse {
     pub use crate::observers::checkers::excuse::{Excuse, excuse, excuses, knows_nobody};
 }
 
+#[doc(hidden)]
 pub mod from_scratch {
 
     pub mod full {
@@ -27,8 +34,10 @@ pub mod from_scratch {
     }
 }
 
+#[doc(hidden)]
 pub mod ledger;
 
+#[doc(hidden)]
 pub mod memory {
 
     pub mod agreements {
@@ -75,6 +84,7 @@ pub mod memory {
     }
 }
 
+#[doc(hidden)]
 pub mod properties {
 
     pub mod isr_shrinks {

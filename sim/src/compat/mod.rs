@@ -12,25 +12,43 @@ pub(crate) mod convert;
 pub(crate) mod grammar;
 
 pub mod checkers;
+#[doc(hidden)]
 pub mod disk;
 pub mod explore;
+#[doc(hidden)]
 pub mod figures;
+#[doc(hidden)]
 pub mod kernel;
+#[doc(hidden)]
 pub mod limits;
+#[doc(hidden)]
 pub mod metrics;
+#[doc(hidden)]
 pub mod moments;
+#[doc(hidden)]
 pub mod museum;
+#[doc(hidden)]
 pub mod net;
+#[doc(hidden)]
 pub mod outages;
+#[doc(hidden)]
 pub mod playground;
+#[doc(hidden)]
 pub mod record_name;
+#[doc(hidden)]
 pub mod recording;
 pub mod scenario;
+#[doc(hidden)]
 pub mod shrink;
+#[doc(hidden)]
 pub mod trace;
+#[doc(hidden)]
 pub mod tracing_log;
 #[cfg(feature = "cli")]
+#[doc(hidden)]
 pub mod upgrade;
+#[doc(hidden)]
 pub mod view;
+#[doc(hidden)]
 pub mod why;
 pub mod world;

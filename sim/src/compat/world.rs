@@ -1,4 +1,4 @@
-//! The released module `trial::world`.
+//! The simulated cluster, as a test can observe it.
 
 use crate::base::facts::Handed;
 use crate::base::nodes::Process;
@@ -7,9 +7,13 @@ use kafka::ids::NodeId;
 use kafka::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use kafka::time::Time;
 
+#[doc(hidden)]
 pub use crate::base::facts::{DiskFault, EventId, MessageFate, MessageMatch, MessageRuleId, Side, Survives};
-pub use crate::simulation::{RunOptions, Stopped, World};
+pub use crate::simulation::World;
+#[doc(hidden)]
+pub use crate::simulation::{RunOptions, Stopped};
 
+#[doc(hidden)]
 impl World {
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
@@ -49,10 +53,12 @@ impl Handed {
     }
 }
 
+#[doc(hidden)]
 pub mod control_plane {
     pub use crate::base::control_plane::{Agreed, ControlPlane, Settings};
 }
 
+#[doc(hidden)]
 pub mod facts {
     pub use crate::base::facts::{
         DiskFault, EventId, Fact, Handed, LifeEvent, MessageEvent, MessageFate, MessageMatch, MessageRuleId,
@@ -60,14 +66,20 @@ pub mod facts {
     };
 }
 
+#[doc(hidden)]
 pub mod faults {}
 
+/// The processes of the cluster.
 pub mod nodes {
-    pub use crate::base::nodes::{CustomProcess, NodeSlot, Nodes, Process, Status};
+    pub use crate::base::nodes::Nodes;
+    #[doc(hidden)]
+    pub use crate::base::nodes::{CustomProcess, NodeSlot, Process, Status};
 }
 
+#[doc(hidden)]
 pub mod phases {}
 
+#[doc(hidden)]
 pub mod spec {
     pub use crate::base::spec::{
         DiskSpec, EXPIRES_AFTER, Journal, NetworkSpec, NodeKind, NodeSpec, WorldSpec,

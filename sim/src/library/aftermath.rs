@@ -116,6 +116,7 @@ pub struct Finding {
     /// The scenario of the failed run. Its expected result (`verdicts`) is set to the result that the run actually had.
     pub scenario: crate::compat::scenario::file::Scenario,
     /// The smallest scenario with the same failure that the shrinker found within its limit of attempts.
+    #[doc(hidden)]
     pub shrunk: Option<Box<Shrunk>>,
     /// The scenario files that were written for this failure.
     pub files: Vec<PathBuf>,

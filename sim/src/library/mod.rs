@@ -22,9 +22,11 @@
 //! With the feature `proptest`, the module `strategies` generates random scenarios as data, for testing your own
 //! properties.
 
+#[doc(hidden)]
 pub mod aftermath;
 mod explore;
 mod scenario;
+#[doc(hidden)]
 pub mod seeds;
 #[cfg(feature = "proptest")]
 pub mod strategies;

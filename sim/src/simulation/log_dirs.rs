@@ -8,6 +8,7 @@ use crate::engine::disk::VolumeFault;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
 
+#[doc(hidden)]
 impl World {
     /// Returns the configured log directories of a broker, even if it is down. Returns `None` for other nodes.
     pub fn log_directories(&self, node: NodeId) -> Option<&LogDirsConfig> {

@@ -20,6 +20,7 @@ use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
+#[doc(hidden)]
 impl World {
     /// Handles the next event. If there is none at or before `until`, advances virtual time to `until` and returns
     /// `None`.

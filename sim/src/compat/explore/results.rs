@@ -81,32 +81,46 @@ mirror! {
         /// A hash of the seeds and events of all trials.
         hash: u64,
         /// The failing trials for each violated property.
+        #[doc(hidden)]
         properties: BTreeMap<&'static str, Kind>,
         /// The failing trials for each list of violated properties.
+        #[doc(hidden)]
         kinds: BTreeMap<Vec<&'static str>, Kind>,
         /// The shortest plan for each kind of failure.
+        #[doc(hidden)]
         shortest: BTreeMap<Way, Shortest>,
         /// For each reason that permits a loss, the numbers of lost records and of trials.
+        #[doc(hidden)]
         declared: BTreeMap<&'static str, (u64, u64)>,
         /// The number of records that applications tried to send, and the number that were written.
+        #[doc(hidden)]
         records: (u64, u64),
         /// The number of trials in which applications sent records but none was written.
+        #[doc(hidden)]
         silent: u64,
         /// The number of trials in which a partition had a valid reason not to recover.
+        #[doc(hidden)]
         excused: u64,
         /// How often KRaft controllers went down, and the number of quorum elections.
+        #[doc(hidden)]
         quorum: (u64, u64),
         /// The numbers of started, committed and aborted transactions.
+        #[doc(hidden)]
         transactions: Count,
         /// The failing trials for each cause.
+        #[doc(hidden)]
         causes: BTreeMap<Cause, Kind>,
         /// The number of failing trials whose cause was searched for.
+        #[doc(hidden)]
         attributed: u64,
         /// The number of failing trials whose cause is unknown.
+        #[doc(hidden)]
         unattributed: u64,
         /// The number of trials with a failure that did not recur with other seeds.
+        #[doc(hidden)]
         alone: u64,
         /// What occurred in the trials.
+        #[doc(hidden)]
         coverage: Coverage,
     }
 
@@ -157,6 +171,7 @@ impl Moves {
     }
 }
 
+#[doc(hidden)]
 impl Summary {
     /// Adds a trial. Returns how many earlier trials violated the same properties.
     pub fn take(&mut self, outcome: &Outcome) -> u64 {

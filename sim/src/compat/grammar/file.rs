@@ -21,7 +21,7 @@ use std::sync::Arc;
 same!(Arc<Positions>, Arc<Source>, Era, Names, Phases, Ties, Verdict, WhatIf);
 
 mirror! {
-    /// The contents of a scenario file. Build one with `serde_json`, or write one with `Serialize`.
+    /// The contents of a scenario file. It is read and written with serde, in the format of those files.
     #[derive(Clone, PartialEq, Debug)]
     pub struct Scenario = file::Scenario {
         #[doc(hidden)] schema: Option<String>,
@@ -47,26 +47,22 @@ mirror! {
         #[doc(hidden)] not_since: Table<String>,
     }
 
-    /// A parsed scenario with its source text, which has not been validated yet.
     #[derive(Clone, Debug)]
     pub struct Parsed = parse::Parsed {
-        #[doc(hidden)] scenario: Arc<Scenario>,
-        #[doc(hidden)] source: Arc<Source>,
-        #[doc(hidden)] positions: Arc<Positions>,
+        scenario: Arc<Scenario>,
+        source: Arc<Source>,
+        positions: Arc<Positions>,
     }
 
-    /// A validated scenario that is ready to run.
     #[derive(Clone, Debug)]
     pub struct ValidScenario = validate::ValidScenario {
-        #[doc(hidden)] parsed: Parsed,
-        #[doc(hidden)] names: Names,
-        /// The releases for which the file has a verdict, with the default one first.
+        parsed: Parsed,
+        names: Names,
         eras: Vec<Era>,
-        /// The release that was requested, if any.
         asked: Option<Era>,
-        #[doc(hidden)] set: Vec<String>,
-        #[doc(hidden)] is_changed: bool,
-        #[doc(hidden)] unused: Vec<String>,
+        set: Vec<String>,
+        is_changed: bool,
+        unused: Vec<String>,
     }
 }
 
@@ -78,36 +74,27 @@ impl Scenario {
 }
 
 impl ValidScenario {
-    /// Validates a scenario that has no source file. Error messages use `name` as the file name.
-    ///
-    /// # Errors
-    /// The first problem in the scenario.
     pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
         Convert::from_working(validate::ValidScenario::of(scenario.into_working(), name))
     }
 
-    /// Returns the scenario that was validated.
     pub fn scenario(&self) -> &Scenario {
         &self.parsed.scenario
     }
 
-    /// Returns the verdict that the file expects in a release, if it has one.
     pub fn verdict(&self, era: &Era) -> Option<&Verdict> {
         let index = self.eras.iter().position(|known| known.release == era.release)?;
         Some(&self.scenario().verdicts.0[index].1)
     }
 
-    /// Returns the warnings about the file, such as a setting that cannot have an effect.
     pub fn warnings(&self) -> Vec<String> {
         self.to_working().warnings()
     }
 
-    #[doc(hidden)]
     pub fn notes(&self) -> Vec<String> {
         self.to_working().notes()
     }
 
-    #[doc(hidden)]
     pub fn place(&self, found: Found) -> Problem {
         self.to_working().place(found)
     }

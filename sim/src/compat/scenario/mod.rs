@@ -1,5 +1,6 @@
-//! The released module `trial::scenario`.
+//! Scenarios, and the results of their runs.
 
+#[doc(hidden)]
 pub mod cluster {
     pub use crate::compat::grammar::Cluster;
     pub use crate::scenarios::cluster::{
@@ -11,10 +12,12 @@ pub mod cluster {
     };
 }
 
+#[doc(hidden)]
 pub mod compare {
     pub use crate::scenarios::compare::{differences, fits};
 }
 
+#[doc(hidden)]
 pub mod condition {
     pub use crate::compat::grammar::{
         AddedCondition, Condition, ControllerIs, ElrIs, IsrIs, LatestIs, LeaderIs, MetricIs, OfflineDirIs,
@@ -26,6 +29,7 @@ pub mod condition {
     };
 }
 
+#[doc(hidden)]
 pub mod course {
     use crate::compat::convert::all_to_working;
     use crate::compat::grammar::ValidScenario;
@@ -40,6 +44,7 @@ pub mod course {
     }
 }
 
+#[doc(hidden)]
 pub mod decisive {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::ValidScenario;
@@ -79,6 +84,7 @@ pub mod decisive {
     }
 }
 
+#[doc(hidden)]
 pub mod edit {
     use crate::compat::convert::{Convert, all_to_working};
     use crate::compat::grammar::{Scenario, Step};
@@ -101,6 +107,7 @@ pub mod edit {
     }
 }
 
+#[doc(hidden)]
 pub mod eras {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::Scenario;
@@ -130,15 +137,20 @@ pub mod eras {
     }
 }
 
+/// A scenario, and the verdict of a run.
 pub mod file {
     pub use crate::compat::grammar::Scenario;
-    pub use crate::scenarios::file::{Batches, DeclaredLoss, NOTHING_BROKEN, Phases, Ties, Verdict, schema};
+    #[doc(hidden)]
+    pub use crate::scenarios::file::{Batches, NOTHING_BROKEN, Phases, Ties, schema};
+    pub use crate::scenarios::file::{DeclaredLoss, Verdict};
 }
 
+#[doc(hidden)]
 pub mod find {
     pub use crate::scenarios::find::{Story, find, what_is_read};
 }
 
+#[doc(hidden)]
 pub mod given {
     use crate::compat::convert::edit;
     use crate::compat::grammar::Scenario;
@@ -159,6 +171,7 @@ pub mod given {
     }
 }
 
+#[doc(hidden)]
 pub mod groups {
     pub use crate::scenarios::groups::{
         CommitsWord, CommittedIs, GroupIs, OwnsIs, PartitionsOf, Process, ResultsAre, Seek, StateWord,
@@ -166,6 +179,7 @@ pub mod groups {
     };
 }
 
+#[doc(hidden)]
 pub mod matrix {
     use crate::compat::convert::all_to_working;
     use crate::compat::grammar::ValidScenario;
@@ -191,6 +205,7 @@ pub mod matrix {
     }
 }
 
+#[doc(hidden)]
 pub mod names {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::Scenario;
@@ -205,6 +220,7 @@ pub mod names {
     }
 }
 
+#[doc(hidden)]
 pub mod order {
     use crate::compat::convert::{Convert, edit};
     use crate::compat::grammar::Scenario;
@@ -220,10 +236,12 @@ pub mod order {
     }
 }
 
+#[doc(hidden)]
 pub mod own_assignor {
     pub use crate::scenarios::own_assignor::OwnAssignor;
 }
 
+#[doc(hidden)]
 pub mod parse {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::ValidScenario;
@@ -272,20 +290,27 @@ pub mod parse {
     }
 }
 
+#[doc(hidden)]
 pub use run::plan;
 
+/// The error for an invalid file or argument.
 pub mod problem {
-    pub use crate::scenarios::problem::{Place, Problem, either, list, near};
+    pub use crate::scenarios::problem::Problem;
+    #[doc(hidden)]
+    pub use crate::scenarios::problem::{Place, either, list, near};
 }
 
+#[doc(hidden)]
 pub mod range {
     pub use crate::scenarios::range::Range;
 }
 
+#[doc(hidden)]
 pub mod reference {
     pub use crate::scenarios::reference::{conditions, settings, verbs};
 }
 
+#[doc(hidden)]
 pub mod report {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::ValidScenario;
@@ -332,6 +357,7 @@ pub mod report {
 
 pub mod run;
 
+#[doc(hidden)]
 pub mod settings {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::Scenario;
@@ -365,11 +391,13 @@ pub mod settings {
     }
 }
 
+#[doc(hidden)]
 pub mod source {
     pub use crate::scenarios::limits::FILE_BYTES as LARGEST;
     pub use crate::scenarios::source::{Found, Path, Positions, Segment, Source};
 }
 
+#[doc(hidden)]
 pub mod step {
     pub use crate::compat::grammar::{
         AddedStep, Between, ChangeVoter, Cut, Delay, DiskStep, DropIdle, Link, LogDirStep, Machines,
@@ -384,10 +412,12 @@ pub mod step {
     };
 }
 
+#[doc(hidden)]
 pub mod sweep {
     pub use crate::scenarios::sweep::{Axis, Bars, Row, Sample, Spread, example, grid, text, text_of_seeds};
 }
 
+#[doc(hidden)]
 pub mod validate {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::Parsed;
@@ -418,6 +448,7 @@ pub mod validate {
     }
 }
 
+#[doc(hidden)]
 pub mod what_if {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::{Parsed, ValidScenario};
@@ -436,6 +467,7 @@ pub mod what_if {
     }
 }
 
+#[doc(hidden)]
 pub mod words {
     pub use crate::compat::grammar::Role;
     pub use crate::scenarios::words::{
@@ -444,6 +476,7 @@ pub mod words {
     };
 }
 
+#[doc(hidden)]
 pub mod write {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::Scenario;

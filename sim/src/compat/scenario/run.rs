@@ -1,4 +1,4 @@
-//! The released module `trial::scenario::run`.
+//! The result of a run.
 
 use crate::compat::convert::Convert;
 use crate::compat::grammar::{Condition, Scenario, ValidScenario};
@@ -8,14 +8,18 @@ use crate::simulation::World;
 use kafka::era::Era;
 use std::sync::Arc;
 
+#[doc(hidden)]
 pub use crate::compat::case::Gone;
-pub use crate::scenarios::run::{Aborted, Budget, Fork, Going, Keep, Onlooker, RunResult, Unmet};
+#[doc(hidden)]
+pub use crate::scenarios::run::{Aborted, Budget, Fork, Going, Keep, Onlooker};
+pub use crate::scenarios::run::{RunResult, Unmet};
 
 /// Shortens the lifetime of an onlooker to that of a converted scenario, as the working functions require.
 fn shortened<'long: 'short, 'short>(onlooker: Option<Onlooker<'long>>) -> Option<Onlooker<'short>> {
     onlooker.map(|onlooker| onlooker as Onlooker<'short>)
 }
 
+#[doc(hidden)]
 pub fn realise<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -34,10 +38,12 @@ pub fn realise<'a>(
     ))
 }
 
+#[doc(hidden)]
 pub fn run(ready: &ValidScenario, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
     working::run(&ready.to_working(), era, seed, record)
 }
 
+#[doc(hidden)]
 pub fn run_kept<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -47,6 +53,7 @@ pub fn run_kept<'a>(
     working::run_kept(&ready.to_working(), era, seed, shortened(onlooker))
 }
 
+#[doc(hidden)]
 pub fn run_measured(
     ready: &ValidScenario,
     era: &Era,
@@ -56,6 +63,7 @@ pub fn run_measured(
     working::run_measured(&ready.to_working(), era, seed, record)
 }
 
+#[doc(hidden)]
 pub fn run_prepared(
     ready: &ValidScenario,
     era: &Era,
@@ -67,6 +75,7 @@ pub fn run_prepared(
     working::run_prepared(&ready.to_working(), era, seed, record, budget, prepare)
 }
 
+#[doc(hidden)]
 pub fn run_probed(
     ready: &ValidScenario,
     era: &Era,
@@ -76,10 +85,12 @@ pub fn run_probed(
     working::run_probed(&ready.to_working(), era, seed, probe)
 }
 
+#[doc(hidden)]
 pub fn run_regardless(ready: &ValidScenario, era: &Era, seed: u64) -> Option<RunResult> {
     working::run_regardless(&ready.to_working(), era, seed)
 }
 
+#[doc(hidden)]
 pub fn run_regardless_within(
     ready: &ValidScenario,
     era: &Era,
@@ -89,6 +100,7 @@ pub fn run_regardless_within(
     working::run_regardless_within(&ready.to_working(), era, seed, budget)
 }
 
+#[doc(hidden)]
 pub fn run_watched<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
@@ -99,6 +111,7 @@ pub fn run_watched<'a>(
     working::run_watched(&ready.to_working(), era, seed, record, onlooker)
 }
 
+#[doc(hidden)]
 pub fn run_within(
     ready: &ValidScenario,
     era: &Era,
@@ -109,6 +122,7 @@ pub fn run_within(
     working::run_within(&ready.to_working(), era, seed, record, budget)
 }
 
+#[doc(hidden)]
 pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
     let Going { record, count_notes, budget, onlooker, forgiving, keep, from, reseed } = going;
     let onlooker = shortened(onlooker);
@@ -116,10 +130,12 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
     Convert::from_working(working::go(&ready.to_working(), era, seed, going))
 }
 
+#[doc(hidden)]
 pub fn seed_of(ready: &ValidScenario, asked: Option<u64>) -> u64 {
     working::seed_of(&ready.to_working(), asked)
 }
 
+#[doc(hidden)]
 pub fn first_era(ready: &ValidScenario) -> &Era {
     ready.asked.as_ref().unwrap_or(&ready.eras[0])
 }
@@ -134,6 +150,7 @@ impl Fork {
     }
 }
 
+#[doc(hidden)]
 pub mod plan {
     use crate::compat::convert::Convert;
     use crate::compat::grammar::ValidScenario;

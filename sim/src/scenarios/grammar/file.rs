@@ -240,6 +240,7 @@ impl Verdict {
 
     /// Formats the lost records for output, as in `loses m1 by acks=1`. The `by` part is present only if Kafka allows
     /// the loss, and names the setting or fault that caused it. Returns `None` if no record is lost.
+    #[doc(hidden)]
     pub fn losses(&self) -> Option<String> {
         let by = self.by.map_or(String::new(), |by| format!(" by {}", by.name()));
         (!self.loses.is_empty()).then(|| format!("loses {}{by}", self.loses.join(", ")))
@@ -247,6 +248,7 @@ impl Verdict {
 
     /// Formats the violated correctness properties for output: `VIOLATES` followed by their names. Returns `None` if no
     /// property is violated.
+    #[doc(hidden)]
     pub fn violations(&self) -> Option<String> {
         (!self.violates.is_empty()).then(|| format!("VIOLATES {}", self.violates.join(", ")))
     }

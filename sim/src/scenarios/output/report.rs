@@ -40,10 +40,9 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     let is_as_written = result.unmet.is_none() && ready.set.is_empty();
     let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_written);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
-    let differences_of_neighbours = neighbours(ready, result).into_iter();
-    let differences_of_neighbours =
-        differences_of_neighbours.map(|(era, deciding)| deciding.explain_neighbour(ready, &era));
-    render_story(ready, &result.era, &result.world, ending, differences_of_neighbours.collect(), zoom, color)
+    let explanations = neighbours(ready, result).into_iter();
+    let explanations = explanations.map(|(era, deciding)| deciding.explain_neighbour(ready, &era));
+    render_story(ready, &result.era, &result.world, ending, explanations.collect(), zoom, color)
 }
 
 /// Returns the lines that end the story of a run: first the effect on clients, and then the verdict.
@@ -118,7 +117,7 @@ fn render_story(
     era: &Era,
     world: &World,
     ending: Option<Ending<'_>>,
-    differences_of_neighbours: Vec<String>,
+    explanations: Vec<String>,
     zoom: Zoom,
     color: bool,
 ) -> String {
@@ -129,14 +128,14 @@ fn render_story(
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
     // Describe the cluster set-up in the heading of the run's output. The reader needs it before the first `ask` step,
     // which asks the reader what will happen next.
-    let differences_of_neighbours: Vec<String> =
-        std::iter::once(setup::describe(ready, era)).chain(differences_of_neighbours).collect();
+    let explanations: Vec<String> =
+        std::iter::once(setup::describe(ready, era)).chain(explanations).collect();
     render(&StoryInput {
         title: &scenario.title,
         about: &scenario.about,
         era: era.to_string(),
         set: &ready.set,
-        otherwise: differences_of_neighbours,
+        otherwise: explanations,
         rules: rules.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect(),
         recorder: &world.recorder,
         nodes: &world.nodes,

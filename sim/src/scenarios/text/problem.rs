@@ -16,12 +16,16 @@ pub struct Problem {
     /// The main text of the error message: one sentence that says what is wrong with the user's input.
     pub what: String,
     /// A short label, such as "unknown" or "end of file". The error message prints it next to the underlined input.
+    #[doc(hidden)]
     pub label: Option<&'static str>,
     /// Help lines: the expected values, a suggested name, or how to fix the error.
+    #[doc(hidden)]
     pub help: Vec<String>,
     /// The position of the error in its file.
+    #[doc(hidden)]
     pub place: Option<Place>,
     /// Further errors in the same file.
+    #[doc(hidden)]
     pub more: Box<[Problem]>,
 }
 
@@ -41,12 +45,14 @@ const WIDTH: usize = 110;
 
 impl Problem {
     /// Creates an input error that has no position in a file.
+    #[doc(hidden)]
     pub fn new(what: impl Into<String>) -> Problem {
         Problem { what: what.into(), label: None, help: Vec::new(), place: None, more: Box::default() }
     }
 
     /// Sets the position of the error in its source file.
     #[must_use]
+    #[doc(hidden)]
     pub fn at(mut self, source: &Arc<Source>, bytes: Range<usize>) -> Problem {
         self.place = Some(Place { source: source.clone(), bytes });
         self
@@ -54,6 +60,7 @@ impl Problem {
 
     /// Sets the short text, such as "unknown", that the error message prints next to the underlined part of the input.
     #[must_use]
+    #[doc(hidden)]
     pub fn label(mut self, label: &'static str) -> Problem {
         self.label = Some(label);
         self
@@ -61,6 +68,7 @@ impl Problem {
 
     /// Adds a line of advice to the error message, such as the expected values or how to fix the error.
     #[must_use]
+    #[doc(hidden)]
     pub fn help(mut self, help: impl Into<String>) -> Problem {
         self.help.push(help.into());
         self
@@ -70,6 +78,7 @@ impl Problem {
     ///
     /// # Panics
     /// If `problems` is empty.
+    #[doc(hidden)]
     pub fn first_of(problems: impl IntoIterator<Item = Problem>) -> Problem {
         let mut problems = problems.into_iter();
         let first = problems.next().expect("there is at least one problem");
@@ -79,6 +88,7 @@ impl Problem {
     /// Adds advice to an error message about the unknown name `given`. The advice suggests the most similar name in
     /// `known`, or lists all names in `known` if none is similar.
     #[must_use]
+    #[doc(hidden)]
     pub fn near_or_list<'a>(self, given: &str, known: impl IntoIterator<Item = &'a str>) -> Problem {
         let known: Vec<&str> = known.into_iter().collect();
         match near(given, known.iter().copied()) {
