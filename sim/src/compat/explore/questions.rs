@@ -16,7 +16,7 @@ use crate::scenarios::file::Phases;
 use crate::scenarios::given::Given;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Onlooker, RunResult};
-use crate::search::explore::parts::{APPLICATIONS_KEY, Search};
+use crate::search::explore::parts::Search;
 use crate::search::explore::{base_cluster, line, profile, trial};
 use kafka::era::{Era, Release};
 use std::fmt;
@@ -51,13 +51,24 @@ pub struct Own {
     pub cluster: Cluster,
 }
 
+/// The key in `cluster.eras` under which a released `Own` has the applications, as JSON text.
+const APPLICATIONS_KEY: &str = "\0applications";
+
+impl crate::scenarios::cluster::Cluster {
+    /// Removes and returns the applications that are stored in `eras`. The corpora and search parts of version 0.1.1
+    /// have them there too.
+    pub(crate) fn take_released_applications(&mut self) -> Option<String> {
+        self.eras.0.extract_if(.., |(key, _)| key == APPLICATIONS_KEY).next().map(|(_, json)| json)
+    }
+}
+
 impl Convert for Own {
     type Working = base_cluster::Own;
 
     fn into_working(self) -> base_cluster::Own {
         let mut cluster = self.cluster.into_working();
-        let json = cluster.eras.0.extract_if(.., |(key, _)| key == APPLICATIONS_KEY).next();
-        let applications = json.and_then(|(_, json)| serde_json::from_str(&json).ok());
+        let json = cluster.take_released_applications();
+        let applications = json.and_then(|json| serde_json::from_str(&json).ok());
         base_cluster::Own { file: self.file, cluster, applications }
     }
 

@@ -282,10 +282,17 @@ impl BaseCluster {
             return Vec::new();
         }
         let seeds = 1..=SAMPLED_PLANS;
-        let shapes: Vec<Shape> =
-            seeds.map(|seed| self.build_cluster(&Draws::new(seed), era, profile).1).collect();
+        let (clusters, shapes): (Vec<Cluster>, Vec<Shape>) =
+            seeds.map(|seed| self.build_cluster(&Draws::new(seed), era, profile)).unzip();
         let mut notes =
             Vec::from_iter(self.cluster.as_ref().and_then(|own| own.applications.as_ref()?.warning()));
+        if profile == Profile::Load && clusters.iter().any(|cluster| !cluster.machines.0.is_empty()) {
+            notes.push(
+                "the profile `load` generates the cores, bandwidths, page cache and request costs of every broker, so \
+                 your values for them have NO EFFECT; choose another profile to keep them"
+                    .to_owned(),
+            );
+        }
         if profile.has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
             notes.push(
                 "with min.insync.replicas=1 Kafka guarantees nothing after a power loss, so few of \

@@ -76,6 +76,10 @@ pub(super) const AFTER_FAULTS: &[Extension] = &[
     Extension { applies: |plan| plan.profile == Profile::Log, add: log::add },
     Extension { applies: |plan| plan.profile == Profile::Load, add: load::add },
     Extension {
+        applies: |plan| plan.profile == Profile::Load || !plan.cluster.machines.0.is_empty(),
+        add: load::add_recovery,
+    },
+    Extension {
         applies: |plan| !plan.profile.needs_own_workload() && plan.base.is_generated(),
         add: extras::mix_in,
     },

@@ -49,5 +49,9 @@ pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     let machine = machines::small(Part::Machine.draw(draws, 0));
     plan.planned.insert(0, (Micros::ZERO, machines::step(None, &machine)));
     faults::add(draws, plan, &machine);
+}
+
+/// Gives all brokers the default hardware before the final phase. A cluster on small machines need not recover in time.
+pub(super) fn add_recovery(_: &Draws, plan: &mut Draft<'_>) {
     plan.repairs.extend(machines::restore_machines());
 }

@@ -16,7 +16,6 @@ pub(crate) use file::Finished;
 pub use folder::finished_before;
 pub(crate) use folder::{Sum, as_ranges};
 pub use place::Part;
-pub(crate) use search::APPLICATIONS_KEY;
 pub use search::Search;
 #[cfg(feature = "cli")]
 pub(super) use {file::checksum, search::BUILD};

@@ -15,9 +15,6 @@ use xxhash_rust::xxh3::xxh3_64;
 pub(in crate::search::explore) const BUILD: &str =
     concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
 
-/// The key in `cluster.eras` under which a corpus without the field `applications` has them, as JSON text.
-pub(crate) const APPLICATIONS_KEY: &str = "\0applications";
-
 /// The options of a `trial explore` run that is split into parts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Search {
@@ -96,9 +93,8 @@ impl Search {
     fn own(&self) -> serde_json::Result<Option<Own>> {
         let Some((file, cluster)) = &self.cluster else { return Ok(None) };
         let mut cluster: Cluster = serde_json::from_value(cluster.clone())?;
-        let as_text = cluster.eras.0.extract_if(.., |(key, _)| key == APPLICATIONS_KEY).next();
-        let applications = match as_text {
-            Some((_, text)) => serde_json::from_str(&text)?,
+        let applications = match cluster.take_released_applications() {
+            Some(text) => serde_json::from_str(&text)?,
             None => self.applications.clone().map(serde_json::from_value).transpose()?,
         };
         Ok(Some(Own { file: file.clone(), cluster, applications }))
@@ -174,7 +170,7 @@ mod tests {
         let mut stored = search.clone();
         let applications = stored.applications.take().expect("the file has a workload");
         assert!(search.difference(&stored).is_some());
-        stored.cluster.as_mut().unwrap().1["eras"] = json!({ APPLICATIONS_KEY: applications.to_string() });
+        stored.cluster.as_mut().unwrap().1["eras"] = json!({ "\u{0}applications": applications.to_string() });
         assert_eq!(search.difference(&stored), None);
     }
 }
