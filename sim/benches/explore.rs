@@ -27,7 +27,7 @@ use trial::scenario::file::Phases;
 
 /// The number of randomly generated test runs (trials) that are timed together as one batch. Their seeds start at 0.
 const TRIALS: u64 = 40;
-/// How many times the benchmark times each batch of random test runs.
+/// How many times the benchmark times each batch of trials.
 const ROUNDS: usize = 5;
 
 fn explore(criterion: &mut Criterion) {

@@ -1,7 +1,7 @@
 //! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
 //! terminal.
 //!
-//! Each job, such as a random test run, is single-threaded and has its own simulated cluster, so jobs can run in
+//! Each job, such as a trial, is single-threaded and has its own simulated cluster, so jobs can run in
 //! parallel. Only this module and `processors.rs` start threads.
 
 use crate::search::shrink::Progress;
@@ -19,11 +19,11 @@ const TICK: Duration = Duration::from_millis(100);
 /// The options for running a set of jobs in parallel.
 #[derive(Copy, Clone, Debug)]
 pub struct Jobs<'a> {
-    /// The total number of jobs, such as random test runs, to execute.
+    /// The total number of jobs, such as trials, to execute.
     pub count: usize,
     /// The number of worker threads; `None` means one per processor.
     pub threads: Option<usize>,
-    /// The time limit for a set of parallel jobs, such as random test runs. After it, no new job starts.
+    /// The time limit for a set of parallel jobs, such as trials. After it, no new job starts.
     pub at_most: Option<Duration>,
     /// Once this flag is set, no new job starts. Running jobs finish.
     pub stop: &'a AtomicBool,
