@@ -14,7 +14,7 @@ use crate::search::why::chances::chances;
 use crate::search::why::failure::Failure;
 use crate::search::why::report::{Why, supported_data, supported_text};
 use crate::search::why::slice::slice;
-use crate::search::why::variations::{rules, steps, sufficient};
+use crate::search::why::variations::{fields, rules, steps, sufficient};
 
 /// Runs `trial why`.
 pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
@@ -43,9 +43,10 @@ pub fn analyse(
     let steps = steps(&case, &failure, budget, &Processors);
     let slice = slice(&case, &failure, &sufficient(&case, &failure, budget, &steps))?;
     let rules = rules(&case, &failure, budget, &Processors);
+    let fields = fields(&case, &failure, budget);
     let chances = match arguments.futures {
         0 => Vec::new(),
         futures => chances(&case, &failure, budget, (arguments.moments, futures), &Processors)?,
     };
-    Ok((Why { case, failure, reason, slice, rules, steps, chances }, support))
+    Ok((Why { case, failure, reason, slice, rules, steps, fields, chances }, support))
 }

@@ -60,7 +60,7 @@ impl Case {
     }
 
     pub fn from_seed(&self, seed: u64) -> Case {
-        Case::from_working(self.to_working().from_seed(seed))
+        Case::from_working(self.to_working().with_seed(seed))
     }
 
     pub fn ready(&self) -> Result<ValidScenario, Problem> {
@@ -145,6 +145,7 @@ impl Why {
             slice: self.slice.clone(),
             rules: self.rules.clone(),
             steps: self.steps.to_working(),
+            fields: Vec::new(),
             chances: self.chances.clone(),
         }
     }

@@ -105,6 +105,18 @@ fn the_first_of_two_faults_that_are_each_enough_is_shown() {
 }
 
 #[test]
+fn the_fields_of_the_cluster_that_a_failure_needs_are_named() {
+    let text = std::fs::read_to_string(file("patterns/poll-after-exception.json")).expect("the file exists");
+    let mut scenario: serde_json::Value = serde_json::from_str(&text).expect("the file is JSON");
+    let step = scenario["steps"].as_array_mut().expect("a list").remove(4);
+    scenario["cluster"]["application"] = step["application"].clone();
+    scenario["cluster"]["machines"] = serde_json::json!({ "cores": 2 });
+    let said = why_of_text(&scenario.to_string(), "4.4", &[]);
+    assert!(said.contains("the run passes without `cluster.application`"), "{said}");
+    assert!(said.contains("the run still fails without `cluster.machines`"), "{said}");
+}
+
+#[test]
 fn a_power_failure_of_the_only_replica_after_a_reassignment_is_no_flaw() {
     for (era, restart) in
         [("2.8", ""), ("4.4", ""), ("4.4", r#", { "restart": "broker-1" }, { "run_for": "20s" }"#)]

@@ -311,7 +311,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// - If a fix for the failure is known, a second run with that fix does not have the failure.
     /// - If `same_verdict` is set, the first run has exactly the violations and lost records in `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
-        let case = case.from_seed(seed);
+        let case = case.with_seed(seed);
         let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
         gone.result.unmet.is_none()
             && gone.unmet.is_empty()

@@ -71,7 +71,7 @@ impl Case {
 
     /// Returns a copy of the test case with another seed.
     #[must_use]
-    pub fn from_seed(&self, seed: u64) -> Case {
+    pub fn with_seed(&self, seed: u64) -> Case {
         Case { seed, ..self.clone() }
     }
 

@@ -312,7 +312,7 @@ fn varied(case: &Case, variation: Variation) -> Case {
         Timing::Delays => (variation.seed(case), variation.jitter()),
         Timing::Seed => (variation.seed(case), Micros::ZERO),
     };
-    let mut case = case.from_seed(seed);
+    let mut case = case.with_seed(seed);
     let jitter = &mut case.plan.cluster.network.jitter;
     *jitter = Some(Span(jitter.map_or(NetworkSpec::default().jitter, |span| span.0) + more));
     case

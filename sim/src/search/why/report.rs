@@ -9,7 +9,7 @@ use super::explain::sentences;
 use super::failure::Failure;
 use super::fixing_changes::{FixingChanges, Reason};
 use super::slice::{Slice, SliceEvent};
-use super::variations::{Ruled, Spared};
+use super::variations::{Ruled, Spared, WithoutField};
 use crate::observers::trace::layout::{PAGE, wrapped};
 use crate::scenarios::step::Step;
 use serde_json::{Value, json};
@@ -30,6 +30,8 @@ pub struct Why {
     /// Shows which scenario steps the failure needs. Each element is the result of rerunning the test case with one
     /// step removed.
     pub steps: Vec<Spared>,
+    /// The results of rerunning the test case without the cluster's `machines` or `application`.
+    pub fields: Vec<WithoutField>,
     /// Estimates of how likely the failure was at several points in time during the failing run.
     pub chances: Vec<Chance>,
 }
@@ -172,6 +174,14 @@ fn variations(why: &Why, lines: &mut Vec<String>) {
         lines.extend(indented(&format!(
             "the run still fails with any one of these changes from later Kafka releases: {kafka_issues}"
         )));
+    }
+    for WithoutField { field, breaks } in &why.fields {
+        let outcome = match breaks {
+            Some(false) => "the run passes",
+            Some(true) => "the run still fails",
+            None => "the scenario cannot be run",
+        };
+        lines.extend(indented(&format!("{outcome} without `cluster.{field}`")));
     }
     // Identical steps of a scenario are distinguished by their numbers.
     let describe = |spared: &Spared| {
@@ -366,6 +376,7 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
         "slice": why.slice.told.iter().map(event_data).collect::<Vec<_>>(),
         "rules": why.rules.iter().map(ruled).collect::<Vec<_>>(),
         "steps": why.steps.iter().map(spared).collect::<Vec<_>>(),
+        "fields": why.fields.iter().map(|it| json!({ "field": it.field, "breaks": it.breaks })).collect::<Vec<_>>(),
         "chances": why.chances.iter().map(chance).collect::<Vec<_>>(),
     })
 }

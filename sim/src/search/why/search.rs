@@ -141,7 +141,7 @@ impl<'a> Search<'a> {
                     break;
                 }
                 let seed = self.base.seed.wrapping_add(more);
-                alike.extend(self.fails(&self.base.from_seed(seed), None).then_some(seed));
+                alike.extend(self.fails(&self.base.with_seed(seed), None).then_some(seed));
             }
             alike
         })
@@ -226,7 +226,7 @@ impl<'a> Search<'a> {
     /// includes the original seed.
     fn holds_from_other_seeds(&self, fix: &FixingChanges) -> bool {
         let Some(case) = fix.applied_to(self.base) else { return false };
-        self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
+        self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed)))
     }
 
     /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]).

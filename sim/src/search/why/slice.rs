@@ -179,7 +179,7 @@ fn slice_lines(
 }
 
 /// Returns the events that led to a failure, taken from the event log of a finished run. The result does not include
-/// the scenario steps that led to the failure. [`slice()`] returns those too.
+/// the scenario steps that led to the failure. `slice` returns those too.
 pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<SliceEvent> {
     let (selected, _) = events(result, failure, causes);
     shorten(selected.into_iter().map(|(_, one)| one).collect())

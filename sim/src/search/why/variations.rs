@@ -2,7 +2,8 @@
 //!
 //! First, the test case is rerun once with each behaviour change of a later Kafka release, in release order. Then it is
 //! rerun once without each step of the scenario. Steps that only let time pass are never removed, because the following
-//! steps would then just run too early.
+//! steps would then just run too early. Last, it is rerun without the cluster's `machines`, and without its
+//! `application`.
 
 use super::case::Case;
 use super::change::{Change, later};
@@ -49,6 +50,25 @@ pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, execut
         executor.all(left_out.len(), &|place| without_step(case, left_out[place].0).fails(failure, budget));
     let spared = left_out.into_iter().zip(breaks);
     spared.map(|((index, step), breaks)| Spared { index: *index, step: (*step).clone(), breaks }).collect()
+}
+
+/// The result of rerunning a test case without a field of its cluster.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct WithoutField {
+    /// The field: `machines` or `application`.
+    pub field: &'static str,
+    /// Whether the test case still fails, or `None` if it cannot be run without the field.
+    pub breaks: Option<bool>,
+}
+
+/// Reruns the test case once without each of the fields `machines` and `application` that its cluster has.
+#[cfg(feature = "cli")]
+pub fn fields(case: &Case, failure: &Failure, budget: Budget) -> Vec<WithoutField> {
+    let (mut unlimited, mut plain) = (case.clone(), case.clone());
+    unlimited.plan.cluster.machines.0.clear();
+    plain.plan.cluster.application.0.clear();
+    let changed = [("machines", unlimited), ("application", plain)].into_iter().filter(|(_, it)| it != case);
+    changed.map(|(field, case)| WithoutField { field, breaks: case.fails(failure, budget) }).collect()
 }
 
 /// Returns a test case without the step at `index`. If that makes the scenario invalid, the later steps that refer to a

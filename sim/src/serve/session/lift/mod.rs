@@ -79,7 +79,7 @@ pub(crate) fn lift(journal: &Journal, failure: &Failure) -> Result<Case, NotLift
         let parsed = parse(Source::of("the scenario", &text)).map_err(NotLifted::Invalid)?;
         let case = Case::of(&parsed.scenario, &journal.setup.era, journal.setup.seed);
         case.ready().map_err(NotLifted::Invalid)?;
-        for case in (0..SEEDS).map(|index| case.from_seed(case.seed.wrapping_add(index))) {
+        for case in (0..SEEDS).map(|index| case.with_seed(case.seed.wrapping_add(index))) {
             let gone = case.run(Going { forgiving: true, ..Going::default() });
             if gone.is_some_and(|gone| failure.is_in(&gone.result)) {
                 return Ok(case);
