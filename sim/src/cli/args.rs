@@ -274,7 +274,8 @@ pub struct Sweep {
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// A Kafka setting and the values to compare. By default the setting is changed on every topic, broker or client
-    /// that has it. To change it on only one of them, give its name as a prefix: `NAME.SETTING=V1,V2`.
+    /// that has it. To change it on only one of them, give its name as a prefix: `NAME.SETTING=V1,V2`. Also takes
+    /// the keys of `machines` and `application`, such as `cores`.
     #[arg(long, required = true, value_name = "[TARGET.]SETTING=V1,V2,...", value_parser = settings)]
     pub set: Vec<(String, Vec<String>)>,
     /// The release and seed of the runs.

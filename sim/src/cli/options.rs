@@ -43,7 +43,8 @@ pub struct Overrides {
 #[derive(Args, Debug)]
 pub struct Settings {
     /// Override a Kafka setting for every topic, broker or client that has it, or only for the one named in the prefix.
-    /// May be given several times. The file's verdicts are then shown, but not checked.
+    /// Also takes the keys of `machines` and `application`, such as `cores`. May be given several times. The file's
+    /// verdicts are then shown, but not checked.
     #[arg(long, value_name = "[TARGET.]SETTING=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 }

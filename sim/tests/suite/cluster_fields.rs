@@ -73,9 +73,14 @@ fn a_setting_overrides_the_description_but_not_a_later_change() {
         described("machines", &none, &steps, &[("cores", "1")]),
         (Value::Null, vec![json!({ "cores": 1 }), json!({ "cores": 2 })])
     );
-    // A file's only description counts wherever it is.
+    let notes = |set| validated(&none, &steps, &[set]).expect("the scenario is valid").notes().join("\n");
+    assert!(notes(("cores", "1")).contains("`--set cores` applies only until step 3"));
+    assert!(!notes(("disk", "1MB/s")).contains("applies only until"));
     let late = [wait, machines(json!({ "cores": 4 }))];
-    assert_eq!(described("machines", &none, &late, &[("cores", "1")]).1, [json!({ "cores": 1 })]);
+    assert_eq!(
+        described("machines", &none, &late, &[("cores", "1")]),
+        (json!({ "cores": 1 }), vec![json!({ "cores": 4 })])
+    );
     // The step would undo the value of one broker, so its own value takes effect first.
     assert_eq!(
         described("machines", &none, &steps[..1], &[("broker-1.cores", "1")]),
@@ -94,6 +99,13 @@ fn several_settings_of_an_application_are_checked_together() {
     let set = [("attempts", "2"), ("throws_every", "50"), ("after_exception", "retry")];
     let entry = json!({ "by": ["consumer-1", "consumer-2"], "throws_every": 50, "after_exception": "retry", "attempts": 2 });
     assert_eq!(described("application", &json!({}), &[], &set).0, entry);
+    let skipping = described(
+        "application",
+        &json!({ "application": entry }),
+        &[],
+        &[("after_exception", "skip-record")],
+    );
+    assert_eq!(skipping.0.get("attempts"), None);
 }
 
 #[test]
@@ -104,7 +116,16 @@ fn a_wrong_field_or_setting_is_named() {
         (json!({ "machines": [{}, { "of": "broker-7" }] }), None, "there is no broker `broker-7`"),
         (json!({ "application": { "by": "producer-1", "throws_every": 2 } }), None, "producer-1"),
         (none.clone(), Some(("cores", "0")), "expected a value from 1 to 1024"),
-        (none.clone(), Some(("cores", "many")), "`--set cores=many` is not valid"),
+        (none.clone(), Some(("cores", "many")), "expected a whole number from 1 to 1024"),
+        (none.clone(), Some(("cores", "null")), "`--set cores=null` is not valid"),
+        (none.clone(), Some(("throws_on", "5")), "`5`"),
+        (none.clone(), Some(("attempts", "2")), "`attempts` requires"),
+        (
+            json!({ "application": { "by": "consumer-1", "throws_times": 2 } }),
+            None,
+            "`throws_times` requires",
+        ),
+        (json!({ "machines": { "of": "controller" } }), None, "`controller` is not the name of a broker"),
         (none.clone(), Some(("costs.produce", "1ms")), "unknown field `produce`"),
         (none.clone(), Some(("costs.segment.x", "1ms")), "`--set costs.segment.x=1ms` is not valid"),
         (none.clone(), Some(("orders.cores", "1")), "describes the machine of a broker"),

@@ -23,6 +23,9 @@ use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig,
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 
+/// The help for an error that a valid file has only after `--set` has changed it.
+pub(super) const CAUSED_BY_SET: &str = "this error occurs with the settings given by `--set`";
+
 /// A `--set` argument: the text before the `=` and the text after it.
 pub type Given = (String, String);
 
@@ -132,7 +135,14 @@ pub fn apply(
             forget_acks(&mut scenario.steps, names, &path);
         }
     }
-    Ok(())
+    scenario.cluster.check_initial(names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))
+}
+
+/// Returns the index of the first step that changes the machine or application key of `--set NAME` during the run.
+pub(super) fn changed_later(scenario: &Scenario, names: &Names, name: &str) -> Option<usize> {
+    let (target, setting) = target(names, name);
+    given_fields::changed_later::<Machines>(scenario, names, target.name(), setting)
+        .or_else(|| given_fields::changed_later::<Application>(scenario, names, target.name(), setting))
 }
 
 /// Checks that a Kafka setting given with `--set` applies to some broker, topic or client of the scenario.
@@ -168,8 +178,10 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
 /// Splits a name given to `--set`, such as `orders.min.insync.replicas`, into the node or topic that it applies to and
 /// the setting. If the names of several nodes or topics match the prefix, the longest name is used.
 fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
-    let brokers =
-        names.brokers.iter().map(|broker| (broker.name.clone(), Target::Broker(broker.name.clone())));
+    // A broker that a step adds has its machine from the start, but takes its settings from that step.
+    let is_of_machine = name.split_once('.').is_some_and(|(_, key)| Machines::has(key));
+    let brokers = names.brokers.iter().chain(names.added_brokers.iter().filter(|_| is_of_machine));
+    let brokers = brokers.map(|broker| (broker.name.clone(), Target::Broker(broker.name.clone())));
     let clients = names
         .clients
         .iter()
@@ -256,7 +268,9 @@ fn problem(
             let kinds = ConfigKind::ALL.into_iter();
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());
             let of_others: Vec<&str> = of_others.map(ConfigKind::name).collect();
-            match (near, owner) {
+            let own = Machines::KEYS.iter().chain(Application::KEYS).chain(&OF_APPLICATIONS).copied();
+            let near_own = crate::scenarios::problem::near(setting, own).filter(|_| !setting.contains('.'));
+            match (near_own.or(near.as_deref()), owner) {
                 _ if !has_no_prefix && !of_others.is_empty() => problem.help(format!(
                     "`{setting}` is a {actual_kind} setting, but the name before it in the `--set` argument \
                      refers to a {setting_kind}",
@@ -268,9 +282,6 @@ fn problem(
                 (Some(near), None) => problem.help(format!("did you mean `{near}`?")),
                 (None, None) => {
                     let all = ConfigKind::ALL.iter().flat_map(|kind| config::names(*kind, era));
-                    let all = all.chain(
-                        Machines::KEYS.iter().chain(Application::KEYS).chain(&OF_APPLICATIONS).copied(),
-                    );
                     let other = || ConfigKind::ALL.iter().find_map(|kind| slips::setting(*kind, &error.name));
                     match crate::scenarios::problem::near(&error.name, all).or_else(other) {
                         Some(near) => problem.help(format!("did you mean `{near}`?")),

@@ -4,6 +4,7 @@
 //! Notes are not errors. They are computed on demand, so that they do not slow down runs of randomly generated
 //! scenarios.
 
+use super::given::changed_later;
 use super::settings::all_of_broker;
 use super::threads::UNLIMITED;
 use super::validate::ValidScenario;
@@ -51,6 +52,11 @@ impl ValidScenario {
                     "the setting {name} of {broker} has no effect: Trial reads the defaults for new topics \
                      only from `cluster.settings`"
                 )
+            }));
+        }
+        for (name, _) in self.set.iter().filter_map(|given| given.split_once('=')) {
+            notes.extend(changed_later(self.scenario(), &self.names, name).map(|index| {
+                format!("`--set {name}` applies only until step {}, which sets the value again", index + 1)
             }));
         }
         notes.extend(self.unused_load_buffer(eras));

@@ -12,6 +12,7 @@
 //! used, and a condition that is never met.
 
 use super::effects;
+use super::given::CAUSED_BY_SET;
 use super::members::check_client;
 use super::mentions::{broker_at, partition_at, value as produced};
 use super::steps;
@@ -187,17 +188,13 @@ fn validate_for(
         let mut changed = (*scenario).clone();
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);
         given::apply(&mut changed, &mut names, given, &run)?;
-        check_changed(&changed, &mut names)
-            .map_err(|(_, problem)| problem.help("this error occurs with the settings given by `--set`"))?;
-        size::check(&changed, &names)
-            .map_err(|(_, problem)| problem.help("this error occurs with the settings given by `--set`"))?;
+        check_changed(&changed, &mut names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
+        size::check(&changed, &names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
         for era in run {
             // The file's own settings have already passed this check, so an error here is caused by `--set` on the
             // command line. Report the error without a position in the scenario file.
             let checked = settings::check(&changed, &names, era, &mut unused);
-            checked.map_err(|(_, problem)| {
-                problem.help("this error occurs with the settings given by `--set`")
-            })?;
+            checked.map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
         }
         parsed.scenario = Arc::new(changed);
     }
@@ -214,13 +211,12 @@ fn validate_for(
     Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
-/// Updates `names` for a scenario that `--set` has changed, and validates its cluster and its steps again.
+/// Updates `names` for a scenario that `--set` has changed, and validates its topics and its steps again.
 fn check_changed(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     let Names { racks, with_machine, topic_defaults, topics, .. } = Names::declared_in(changed)?;
     (names.racks, names.with_machine) = (racks, with_machine);
     let has_other_topics = topic_defaults != names.topic_defaults;
     (names.topic_defaults, names.topics) = (topic_defaults, topics);
-    changed.cluster.check_initial(names)?;
     if has_other_topics {
         cluster(changed, names)?;
         return steps::check(changed, names);

@@ -65,17 +65,24 @@ impl Applications {
     }
 }
 
+impl ClientSpec {
+    /// Returns how the client's application processes records at the start of a run.
+    pub(in crate::scenarios) fn first_processing(&self) -> Processing {
+        let first = Processing {
+            threads: self.threads.unwrap_or_default(),
+            pauses: self.pauses.unwrap_or_default(),
+            once_per_key: self.once_per_key.unwrap_or_default(),
+            ..Processing::default()
+        };
+        processing(self.processing, self.commits, first)
+    }
+}
+
 impl Runner<'_> {
     /// Starts a client's application as its entry in the scenario file specifies. Called before the scenario's first
     /// step.
     pub(in crate::scenarios) fn begin_application(&mut self, node: NodeId, spec: &ClientSpec) {
-        let first = Processing {
-            threads: spec.threads.unwrap_or_default(),
-            pauses: spec.pauses.unwrap_or_default(),
-            once_per_key: spec.once_per_key.unwrap_or_default(),
-            ..Processing::default()
-        };
-        let wanted = processing(spec.processing, spec.commits, first);
+        let wanted = spec.first_processing();
         if wanted != Processing::default() {
             self.process(node, wanted);
         }

@@ -262,7 +262,7 @@ fn parts(said: &str) -> SerdeMessage<'_> {
 }
 
 /// Rewrites a serde message to use JSON terms (object, list, number range) instead of Rust type names.
-fn in_json_terms(text: &str, path: &Path) -> String {
+pub(in crate::scenarios) fn in_json_terms(text: &str, path: &Path) -> String {
     if let Some(field) = text.strip_prefix("missing field ") {
         return format!("{field} is missing");
     }

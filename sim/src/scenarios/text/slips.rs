@@ -207,8 +207,8 @@ pub fn belongs_in_records(given: &str, known: &[&str]) -> bool {
 }
 
 /// The hint for a user who has not described the brokers' machines, or has written their keys in another place.
-pub const MACHINES: &str = "describe the brokers' machines in `cluster`: \
-    \"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}";
+pub const MACHINES: &str = "describe the brokers' machines: \
+    \"cluster\": {\"machines\": {\"cores\": 2, \"disk\": \"50MB/s\"}}";
 
 /// Returns whether the unknown key `given` belongs in `cluster.machines`, but is in `cluster` or at the top level of
 /// the file. The place is recognised from `known`, the keys that are valid there.

@@ -11,7 +11,6 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::{objects, words};
 use crate::scenarios::words::{Many, Span};
 use kafka::consumer::application::{AfterException, ApplicationBehaviour, Commits};
-use kafka::ids::NodeId;
 use kafka::node::Purpose;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -121,13 +120,16 @@ impl Application {
         changes.into_iter().flatten().collect()
     }
 
-    /// Says why the step cannot work for the application on a node.
-    fn conflict(
+    /// Applies the keys to `behaviour`. `in_transactions` says whether a transactional `transform` uses the consumer.
+    ///
+    /// # Errors
+    /// If the application cannot behave in that way.
+    pub(super) fn change(
         &self,
-        behaviour: &ApplicationBehaviour,
-        node: NodeId,
-        run: &Runner<'_>,
-    ) -> Option<&'static str> {
+        behaviour: &mut ApplicationBehaviour,
+        in_transactions: bool,
+    ) -> Result<(), Problem> {
+        self.apply_to(behaviour);
         let does = behaviour.processing;
         let throws = !behaviour.throws_on.is_empty() || behaviour.throws_every.is_some();
         let commits_after = matches!(does.commits, Commits::AfterWork | Commits::AfterWorkAsync);
@@ -137,7 +139,7 @@ impl Application {
                 "Trial cannot inject processing exceptions into an application with `threads`",
             ),
             (
-                throws && run.has_transactional_transform(node),
+                throws && in_transactions,
                 "Trial cannot inject processing exceptions into a transactional `transform`",
             ),
             (
@@ -155,7 +157,7 @@ impl Application {
             (self.throws_times.is_some() && !throws, "`throws_times` requires `throws_on` or `throws_every`"),
         ]
         .into_iter()
-        .find_map(|(applies, why)| applies.then_some(why))
+        .try_for_each(|(applies, why)| if applies { Err(Problem::new(why)) } else { Ok(()) })
     }
 }
 
@@ -163,7 +165,7 @@ impl Verb<Application> for verb::Application {
     fn check(application: &Application, names: &Names, path: &Path) -> Result<(), Found> {
         members(names, &application.by, &path.key("by"))?;
         if application.changes().is_empty() {
-            let problem = Problem::new("this step changes nothing");
+            let problem = Problem::new("this `application` changes nothing");
             let help = "add a key such as `processing_up_to`, `throws_on`, `after_exception` or `commits_last_record`";
             return Err((path.clone(), problem.help(help)));
         }
@@ -186,11 +188,10 @@ impl Verb<Application> for verb::Application {
             // No process has the life 0, so this value is used for nothing else.
             let seed = run.world.kernel.scheduler.entropy.of_node(node, 0, Purpose::Identifier, 0);
             let mut behaviour = run.applications.behaviour(node);
-            application.apply_to(&mut behaviour);
+            application
+                .change(&mut behaviour, run.has_transactional_transform(node))
+                .map_err(|problem| Stop::Bad((at.argument.clone(), problem)))?;
             behaviour.seed = seed;
-            if let Some(why) = application.conflict(&behaviour, node, run) {
-                return Err(Stop::Bad((at.argument.clone(), Problem::new(why))));
-            }
             run.set_application(node, behaviour);
         }
         Ok(())
