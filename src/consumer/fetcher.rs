@@ -279,8 +279,8 @@ impl Consumer {
             .subscriptions
             .find(partition)
             .expect("the caller has checked that the partition is assigned");
-        if assigned.refused.replace(code) != Some(code) {
-            let (offset, error) = (fetch_offset, code.closest());
+        let (offset, error) = (fetch_offset, code.closest());
+        if assigned.refused.replace(error) != Some(error) {
             env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error, code }));
         }
         match code {

@@ -1,7 +1,7 @@
 //! Carries any [`ErrorCode`] in a response, although the response's error fields have the closed type [`KafkaError`].
 //!
-//! 1. A handler passes each error through [`ErrorCodes::store`], and puts the returned value into the error field.
-//! 2. The handler attaches the [`ErrorCodes`] with [`Response::with_codes`].
+//! 1. A handler passes each error through `ErrorCodes::store`, and puts the returned value into the error field.
+//! 2. The handler attaches the [`ErrorCodes`] with `Response::with_codes`.
 //! 3. A reader separates them with [`Response::parts`], and passes each error field through [`ErrorCodes::code`].
 //!
 //! Produce and Fetch responses have a field for the codes, and accessors that read it. Any other response is wrapped

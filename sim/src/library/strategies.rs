@@ -3,7 +3,7 @@
 //! 1. [`plans`] generates a plan as `trial explore` does: a cluster, settings, a workload and faults. The test receives
 //!    the [`Plan`] itself, which is an ordinary scenario, and not its seed.
 //! 2. A failing plan is shrunk as data: fewer steps, clients, topics, partitions, brokers, replicas, settings and
-//!    records, and shorter waits. The candidates are those of [`crate::search::shrink`], but only the caller's property
+//!    records, and shorter waits. The candidates are those of `trial shrink`, but only the caller's property
 //!    decides which are kept. Every intermediate value is a valid scenario.
 //! 3. The minimal input that proptest prints is the text of a scenario file.
 //!

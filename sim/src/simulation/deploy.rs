@@ -22,7 +22,7 @@ impl World {
         }
         // Only a broker's older release and a producer's settings can exclude a property.
         let may_exclude_properties = match process {
-            Process::Broker(_) => spec.nodes[index].era.release < slot.era.release,
+            Process::Broker(_) => spec.nodes[index].era.release.is_older_than(slot.era.release),
             Process::Producer(_) => true,
             _ => false,
         };

@@ -270,7 +270,8 @@ fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
         let code: Vec<&str> = without_tests(&text).lines().filter(|line| !is_re_export(line)).collect();
         for path in named(&code.join("\n")) {
             // A path that is in no layer is a re-export at the crate's root, such as a released module of `compat`.
-            if layer_of(&path).or(layer_of("compat")).is_some_and(|other| other > own) {
+            let layer = layer_of(&path).or(layer_of("compat").filter(|_| !path.starts_with("testing")));
+            if layer.is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));
             }
         }

@@ -154,7 +154,6 @@ fn produce_returns_the_error_codes_of_kafka() {
         ("4.4", 9, produce(1, ID, 0, in_transaction.clone()), unauthorized, 53),
         ("4.4", 9, produce(2, ID, 0, in_transaction.clone()), unauthorized, 53),
         ("4.4", 13, produce(1, TopicId(9), 0, in_transaction.clone()), unauthorized, 53),
-        ("2.1.0", 7, produce(1, ID, 0, in_transaction), appended, 0),
         ("4.4", 7, produce(1, ID, 0, good.clone()), Err(ErrorCode::INVALID_RECORD), 87),
         ("2.3", 3, produce(1, ID, 0, good.clone()), Err(ErrorCode::KAFKA_STORAGE_ERROR), 6),
     ] {
@@ -162,6 +161,9 @@ fn produce_returns_the_error_codes_of_kafka() {
             Client::new(ApiKey::Produce, release, version).call(request.clone(), appending(result));
         assert_eq!(produced(&response.unwrap().unwrap()), (code, -1), "{request:?}");
     }
+    let old =
+        Client::new(ApiKey::Produce, "2.1.0", 7).call(produce(1, ID, 0, in_transaction), appending(appended));
+    assert_eq!(produced(&old.unwrap().unwrap()), (0, 0));
     let mut client = Client::new(ApiKey::Produce, "4.4", 13);
     client.cluster.is_memory_full = true;
     assert_eq!(

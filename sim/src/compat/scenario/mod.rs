@@ -227,7 +227,7 @@ pub mod order {
     use crate::scenarios::order as working;
 
     pub fn settle(scenario: &mut Scenario) {
-        edit(scenario, |scenario| working::normalize(scenario));
+        edit(scenario, working::normalize);
     }
 
     pub fn told_first(scenario: &Scenario) -> Option<&str> {

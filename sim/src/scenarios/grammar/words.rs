@@ -370,7 +370,7 @@ impl<T: JsonSchema> JsonSchema for Many<T> {
 }
 
 /// A map from names to values in a scenario file, kept in file order. The order has no meaning (see
-/// [`crate::scenarios::order`]). A duplicate name is an error, whereas serde's own maps would silently accept it.
+/// `scenarios::order`). A duplicate name is an error, whereas serde's own maps would silently accept it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Table<T>(pub Vec<(String, T)>);
 

@@ -68,7 +68,7 @@ pub struct Fork {
     unmet: BTreeSet<String>,
 }
 
-/// The options of [`go`], the function that runs a randomly generated scenario from the start or from a snapshot.
+/// The options of `go`, the function that runs a randomly generated scenario from the start or from a snapshot.
 pub struct Going<'a> {
     /// Whether to record the events of the run, so that they can be printed.
     pub record: bool,

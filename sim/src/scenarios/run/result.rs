@@ -60,7 +60,7 @@ pub struct RunResult {
     pub only_elsewhere: Vec<Unmet>,
     /// The problems that were reported but did not fail the run: unmet scenario conditions, and steps without effect.
     /// Both are tolerated if the scenario's settings are overridden, for example with `--set`. Unmet conditions are
-    /// also tolerated by [`run_regardless`](super::run_regardless).
+    /// also tolerated by `run_regardless`.
     #[doc(hidden)]
     pub missed: Vec<Unmet>,
     /// The names of the events, such as `Truncated`, that the scenario file expects (in its `sees` list) but that did
