@@ -31,39 +31,22 @@ impl Ledger {
     /// Returns a label that identifies a batch in reports: the value that the scenario gave to the batch's first
     /// record, or else the batch's offset.
     pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
-        self.name_of_send(partition, batch)
-            .unwrap_or_else(|| format!("the record at offset {}", batch.base_offset))
-    }
-
-    /// Like [`Ledger::name`], for a message that states the offset itself.
-    pub(in crate::observers::checkers) fn name_beside_offset(
-        &self,
-        partition: TopicPartition,
-        batch: &BatchInfo,
-    ) -> String {
-        self.name_of_send(partition, batch).unwrap_or_else(|| "the record".to_owned())
-    }
-
-    /// Returns the label of a batch if the `send()` call that produced it is known.
-    fn name_of_send(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<String> {
-        let send = self.send_of(partition, batch)?;
-        Some(match send.rest().iter().position(|own| own == batch) {
+        let Some(send) = self.send_of(partition, batch) else {
+            return format!("the record at offset {}", batch.base_offset);
+        };
+        match send.rest().iter().position(|own| own == batch) {
             Some(index) => {
                 format!("record {} of the send() call that starts with {}", index + 2, send.name())
             }
             None => send.called_at(batch.base_offset),
-        })
+        }
     }
 
     /// Returns the start of a violation message, which names a committed batch and says when it was acknowledged or
     /// committed.
     pub fn promise(&self, committed_log: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
         let (partition, batch) = (committed_log.partition, &committed.batch);
-        let record = format!(
-            "{} ({partition} offset {})",
-            self.name_beside_offset(partition, batch),
-            batch.base_offset
-        );
+        let record = format!("{} ({partition} offset {})", self.name(partition, batch), batch.base_offset);
         match self.send_of(partition, batch).map(|send| (send, &send.outcome)) {
             Some((send, Outcome::Acked(at, _))) => {
                 format!("{record}, acked at {} ms with acks={}", at.millis(), acks_name(send.acks))

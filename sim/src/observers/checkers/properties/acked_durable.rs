@@ -138,7 +138,7 @@ pub(in crate::observers::checkers) fn on_change(
             continue;
         }
         let Outcome::Acked(at, _) = send.outcome else { continue };
-        let record = context.ledger.name_beside_offset(committed_log.partition, &batch);
+        let record = context.ledger.name(committed_log.partition, &batch);
         let drop = committed_log.last_drop(&batch).expect("the batch was just dropped");
         let (broker, cause) = (context.nodes.name(drop.node).to_owned(), drop.why.clone());
         let (partition, offset) = (committed_log.partition, batch.base_offset);

@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) fn on_leader_without(
 }
 
 fn report(lost: &Committed, committed_log: &CommittedLog, context: &mut Context<'_>) {
-    let name = context.ledger.name_beside_offset(committed_log.partition, &lost.batch);
+    let name = context.ledger.name(committed_log.partition, &lost.batch);
     let (partition, offset) = (committed_log.partition, lost.batch.base_offset);
     context.find(&INFO, committed_log, offset, || {
         vec![format!(

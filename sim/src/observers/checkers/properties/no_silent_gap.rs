@@ -357,7 +357,7 @@ fn report(
         Some(committed) => {
             format!(
                 "{record} (offset {skipped_offset})",
-                record = context.ledger.name_beside_offset(partition, &committed.batch)
+                record = context.ledger.name(partition, &committed.batch)
             )
         }
         None => format!("the record at offset {skipped_offset}"),
