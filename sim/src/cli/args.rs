@@ -186,8 +186,8 @@ pub struct Run {
     /// and `--seeds` have no story in any case.
     #[arg(long, conflicts_with_all = ["metrics", "chart", "timings", "zoom"])]
     pub summary: bool,
-    /// Collect broker and client metrics, and print them at the end under their Kafka names. If the scenario has a
-    /// `machines` step, also chart the load of the brokers over time.
+    /// Collect broker and client metrics, and print them at the end under their Kafka names. If the scenario has
+    /// `machines`, also chart the load of the brokers over time.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
     /// Chart these metrics over time. Takes the names that `--metrics` prints, separated by commas. A name without its

@@ -130,6 +130,7 @@ fn a_wrong_field_or_setting_is_named() {
         (none.clone(), Some(("costs.segment.x", "1ms")), "`--set costs.segment.x=1ms` is not valid"),
         (none.clone(), Some(("orders.cores", "1")), "describes the machine of a broker"),
         (none.clone(), Some(("producer-1.throws_every", "2")), "in a consumer group"),
+        (none.clone(), Some(("costs", "1")), "name one cost"),
         (none.clone(), Some(("core", "1")), "did you mean `cores`?"),
         (none, Some(("broker-7.cores", "1")), "`broker-7` is not a broker"),
     ];

@@ -1,4 +1,4 @@
-//! The metrics that every broker has, whether or not the scenario limits its hardware with a `machines` step.
+//! The metrics that every broker has, whether or not the scenario limits its hardware with `machines`.
 
 use super::Value;
 use super::meter::Meter;

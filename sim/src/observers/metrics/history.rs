@@ -21,7 +21,7 @@ const SHORTEST: Micros = Micros(25_000);
 /// The maximum number of samples in one point.
 const SAMPLES: u64 = 8;
 
-/// The metrics that are charted by default if a scenario limits the brokers' hardware with a `machines` step.
+/// The metrics that are charted by default if a scenario limits the brokers' hardware with `machines`.
 const DEFAULT_CHARTS: [&str; 8] = [
     "RequestHandlerAvgIdlePercent",
     "NetworkProcessorAvgIdlePercent",
@@ -33,7 +33,7 @@ const DEFAULT_CHARTS: [&str; 8] = [
     "UnderReplicatedPartitions",
 ];
 
-/// Returns the metrics to chart if the user selects none. A scenario without a `machines` step has no default charts.
+/// Returns the metrics to chart if the user selects none. A scenario without `machines` has no default charts.
 pub(crate) fn default_charts(has_machines: bool) -> &'static [&'static str] {
     if has_machines { &DEFAULT_CHARTS } else { &[] }
 }
@@ -43,7 +43,7 @@ fn without_attribute(name: &'static str) -> Option<&'static str> {
     name.strip_suffix(".MeanRate").or_else(|| name.strip_suffix(".Mean"))
 }
 
-/// Returns the names of the metrics that can be charted. Metrics that need a `machines` step in the scenario are
+/// Returns the names of the metrics that can be charted. Metrics that need `machines` in the scenario are
 /// included only if `has_machines` is set.
 pub(crate) fn chart_names(has_machines: bool) -> BTreeSet<&'static str> {
     let mut names = [OF_PRODUCERS, OF_CONSUMERS, &of_brokers(true), &of_controllers()].concat();

@@ -1,5 +1,5 @@
 //! The metrics of a broker's threads and request path. A broker has these metrics only if the scenario limits its
-//! hardware with a `machines` step, which turns on the simulation of its threads (the thread model).
+//! hardware with `machines`, which turns on the simulation of its threads (the thread model).
 //!
 //! - The thread model reports each completed request and log flush ([`Metrics::on_measurement`]).
 //! - The times of the thread pools and the length of the request queue are sampled every 100 ms
@@ -68,7 +68,7 @@ const OF_FLUSHES: [&str; 6] = [
     "LogFlushRateAndTimeMs.Max",
 ];
 
-/// Returns the names of the metrics that a broker has only if a `machines` step limits its hardware.
+/// Returns the names of the metrics that a broker has only if `machines` limits its hardware.
 pub(crate) fn of_machines() -> impl Iterator<Item = &'static str> {
     let of_requests = OF_REQUESTS.into_iter().flatten().flatten();
     IDLE_FRACTIONS.into_iter().chain(OF_QUEUES).chain(OF_FLUSHES).chain(of_requests)
@@ -186,7 +186,7 @@ fn request_type(times: &RequestTimes) -> Option<usize> {
 }
 
 impl Metrics {
-    /// Starts to measure the threads of a broker that a `machines` step applies to. Does nothing if metrics are
+    /// Starts to measure the threads of a broker that `machines` applies to. Does nothing if metrics are
     /// disabled.
     pub(crate) fn add_machine(&mut self, node: NodeId, now: Time) {
         if self.is_on() {

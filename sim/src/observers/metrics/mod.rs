@@ -74,7 +74,7 @@ pub const OF_CONSUMERS: &[&str] = &[
     "time-between-poll-avg",
     "time-between-poll-max",
 ];
-/// Names of the metrics that every broker has. A broker whose hardware a `machines` step limits has more.
+/// Names of the metrics that every broker has. A broker whose hardware `machines` limits has more.
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
@@ -214,7 +214,7 @@ struct Sensors {
     /// The compression ratio of each batch that a producer sent, in thousandths.
     compression: Sampled,
     meters: broker::Meters,
-    /// The thread and request measurements of a broker whose hardware a `machines` step limits.
+    /// The thread and request measurements of a broker whose hardware `machines` limits.
     machine: Option<Box<load::MachineSensors>>,
     group: MemberSensors,
     quorum: quorum::MemberSensors,
@@ -334,7 +334,7 @@ pub struct Metrics {
     /// The totals for all clients over the whole scenario.
     pub story: Story,
     pub(crate) isr_changes: IsrChanges,
-    /// The load over the whole run of each broker whose hardware a `machines` step limits.
+    /// The load over the whole run of each broker whose hardware `machines` limits.
     machines: BTreeMap<NodeId, load::Totals>,
     /// The metrics that are recorded over time, if any.
     history: Option<Box<history::History>>,
@@ -515,7 +515,7 @@ impl Metrics {
         self.next_sample = self.next_machine_sample.into_iter().chain(of_history).min();
     }
 
-    /// Returns the names of a node's metrics, including the thread and request metrics that a `machines` step adds.
+    /// Returns the names of a node's metrics, including the thread and request metrics that `machines` adds.
     pub(crate) fn names(&self, nodes: &Nodes, node: NodeId) -> Vec<&'static str> {
         let mut names = names_of(&nodes.slot(node).process);
         if self.machines.contains_key(&node) {

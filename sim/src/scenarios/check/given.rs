@@ -279,6 +279,9 @@ fn problem(
                 (_, Some(owner)) => problem
                     .help(format!("`{owner}` is not a broker, client or topic of this scenario"))
                     .near_or_list(owner, owners),
+                (Some("costs."), None) => {
+                    problem.help("name one cost, as in costs.produce_handler.request=2ms")
+                }
                 (Some(near), None) => problem.help(format!("did you mean `{near}`?")),
                 (None, None) => {
                     let all = ConfigKind::ALL.iter().flat_map(|kind| config::names(*kind, era));

@@ -125,7 +125,7 @@ pub struct Names {
     pub(in crate::scenarios) has_real_clients: bool,
     /// The name of each broker, with the paths of its log directories.
     pub(in crate::scenarios) log_dirs: Vec<(String, Vec<std::sync::Arc<str>>)>,
-    /// The names of the brokers whose hardware a `machines` step may limit.
+    /// The names of the brokers whose hardware `machines` may limit.
     pub(in crate::scenarios) with_machine: BTreeSet<String>,
     /// The brokers that `add_broker` steps add. They are not in `brokers`.
     pub(in crate::scenarios) added_brokers: Vec<BrokerName>,
@@ -193,7 +193,7 @@ impl Names {
         Ok(names)
     }
 
-    /// Returns whether the scenario has a `machines` step.
+    /// Returns whether the scenario has `machines`.
     pub(crate) fn has_machines(&self) -> bool {
         !self.with_machine.is_empty()
     }

@@ -1,5 +1,5 @@
 //! Checks the settings of a broker's threads and connections, which take effect only if the scenario limits the
-//! broker's hardware with a `machines` step.
+//! broker's hardware with `machines`.
 
 use super::settings::all_of_broker;
 use crate::scenarios::file::Scenario;
@@ -9,9 +9,9 @@ use crate::scenarios::problem::Problem;
 use kafka::config::ThreadConfig;
 use std::collections::BTreeSet;
 
-/// The reason why a thread setting has no effect without a `machines` step.
+/// The reason why a thread setting has no effect without `machines`.
 pub(in crate::scenarios) const UNLIMITED: &str =
-    "a broker has unlimited threads and connections unless a `machines` step describes its machine";
+    "a broker has unlimited threads and connections unless `machines` describes its machine";
 
 /// Checks that Trial can simulate a value that Kafka accepts for a thread pool or a connection limit. Accepts any value
 /// of another setting.
@@ -31,7 +31,7 @@ pub(in crate::scenarios) fn check_value(name: &str, value: &str) -> Result<(), P
     }
 }
 
-/// Returns the thread settings that the scenario gives only to brokers that no `machines` step applies to.
+/// Returns the thread settings that the scenario gives only to brokers that no entry of `machines` applies to.
 pub(super) fn without_machine(scenario: &Scenario, names: &Names) -> BTreeSet<String> {
     let (mut unused, mut used) = (BTreeSet::new(), BTreeSet::new());
     for broker in &names.brokers {

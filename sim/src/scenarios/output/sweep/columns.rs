@@ -17,7 +17,7 @@ pub(super) enum Visibility {
     IfDifferent,
     /// The table that compares settings shows the column only if the column's value is not zero in some run.
     IfNonZero,
-    /// The table shows the column as for `Always` if the scenario has a `machines` step, and otherwise omits the
+    /// The table shows the column as for `Always` if the scenario has `machines`, and otherwise omits the
     /// column.
     WithMachines,
 }
@@ -147,7 +147,7 @@ pub(super) const COLUMNS: [Column; 43] = [
         .rate()
         .gain()
         .means(
-            "RequestHandlerAvgIdlePercent since the `machines` step, for the busiest broker (the one with the lowest \
+            "RequestHandlerAvgIdlePercent since `machines` took effect, for the busiest broker (the one with the lowest \
              value)",
         ),
     load("net idle %", "network_idle_percent", |came| Some(came.load()?.network_threads.thousandths()? * 100))

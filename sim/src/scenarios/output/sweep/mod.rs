@@ -9,7 +9,7 @@
 //! the longest wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks
 //! all writes would look safe, because it loses no records. Other statistics get a column only if they differ between
 //! rows. Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has
-//! them. If a `machines` step limits the brokers' hardware, the table also shows the busiest broker's load and ISR
+//! them. If `machines` limits the brokers' hardware, the table also shows the busiest broker's load and ISR
 //! changes.
 //!
 //! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
@@ -108,7 +108,7 @@ struct Measured {
     experience: Experience,
     /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
     noticed: (u64, u64),
-    /// The name and load of the broker whose request handlers were least idle, if the scenario has a `machines` step.
+    /// The name and load of the broker whose request handlers were least idle, if the scenario has `machines`.
     busiest: Option<(String, Totals)>,
     isr_changes: IsrChanges,
     missed: Vec<Unmet>,
@@ -137,7 +137,7 @@ impl Measured {
         [self.experience.stuck_readers(), vec![verdict]].concat().join("; ")
     }
 
-    /// Returns the load of the busiest broker, or `None` if no `machines` step limited a broker's hardware.
+    /// Returns the load of the busiest broker, or `None` if no entry of `machines` limited a broker's hardware.
     fn load(&self) -> Option<&Totals> {
         self.busiest.as_ref().map(|(_, totals)| totals)
     }
