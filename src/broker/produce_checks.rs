@@ -8,7 +8,7 @@ use crate::broker::data_plane::DataPlane;
 use crate::coordinator::is_internal;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
-use crate::log::batch::{BatchHeader, RecordSet};
+use crate::log::batch::{BatchHeader, RecordSet, RejectedBy};
 use crate::log::compression::CompressionType;
 use crate::log::records::{CONTROL, TRANSACTIONAL};
 use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest, REQUIRES_TRANSACTIONAL_ID};
@@ -34,6 +34,11 @@ impl DataPlane {
         }
         let check = |partition: TopicPartition, records: &RecordSet| {
             self.replicas.check_exists(partition)?;
+            if let RecordSet::Batch(batch) = records
+                && let Some((error, RejectedBy::Handler)) = batch.rejection()
+            {
+                return Err(error);
+            }
             if is_internal(partition.topic.name()) {
                 return Err(KafkaError::InvalidTopic);
             }

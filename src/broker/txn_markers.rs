@@ -76,16 +76,13 @@ impl DataPlane {
         }
     }
 
-    /// Handles DescribeProducers: returns the producers and open transactions of partitions that this broker leads.
+    /// Handles DescribeProducers: returns the producers and open transactions of replicas on this broker.
     pub(super) fn describe_producers(
         &self,
         request: &DescribeProducersRequest,
     ) -> CompleteDescribeProducersResponse {
         let describe = |partition: &TopicPartition| {
             let replica = self.replicas.hosted(*partition)?;
-            if !replica.is_leader() {
-                return Err(KafkaError::NotLeaderOrFollower);
-            }
             let producers = replica.log.producers().known().iter().map(|(id, entry)| {
                 let state = ProducerState {
                     producer: (*id, entry.epoch),

@@ -119,8 +119,21 @@ enum Validity {
     Unknown,
     /// This CRC is known to be correct for the batch.
     Crc(u32),
-    /// The batch replaces records that the leader must reject with this error ([`RecordSet::refused`]).
-    Refused(KafkaError),
+    /// The batch replaces records that the broker must reject with this error ([`RecordSet::refused`]).
+    Refused(KafkaError, RejectedBy),
+    /// The batch replaces a compressed batch whose records did not have consecutive offsets.
+    Renumbered,
+}
+
+/// The check that rejects the records of a real client. A broker reports the error of its first check that fails.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RejectedBy {
+    /// The request handler, on any broker that knows the partition.
+    Handler,
+    /// The leader, before it checks the size of the records.
+    Leader,
+    /// The leader, unless this size of the largest batch exceeds `max.message.bytes`.
+    LeaderIfFitting(u32),
 }
 
 impl PartialEq for KnownCrc {
@@ -316,7 +329,23 @@ impl RecordBatch {
 
     /// If the batch is a placeholder for rejected records ([`RecordSet::refused`]), returns the error.
     pub fn refusal(&self) -> Option<KafkaError> {
-        if let Validity::Refused(error) = self.fits.0 { Some(error) } else { None }
+        self.rejection().map(|(error, _)| error)
+    }
+
+    /// If the batch is a placeholder for rejected records, returns the error and the check that finds it.
+    #[inline]
+    pub(crate) fn rejection(&self) -> Option<(KafkaError, RejectedBy)> {
+        if let Validity::Refused(error, by) = self.fits.0 { Some((error, by)) } else { None }
+    }
+
+    /// Marks the batch as the replacement for a compressed batch whose records did not have consecutive offsets.
+    pub(super) fn renumbered(self) -> RecordBatch {
+        RecordBatch { fits: KnownCrc(Validity::Renumbered), ..self }
+    }
+
+    #[inline]
+    pub(super) fn is_renumbered(&self) -> bool {
+        self.fits.0 == Validity::Renumbered
     }
 
     /// Returns the size of the batch in bytes.
@@ -357,8 +386,13 @@ impl RecordSet {
     /// records of a real client, so that no other code has to handle malformed batches. A broker that does not lead the
     /// partition returns its usual error.
     pub fn refused(error: KafkaError) -> RecordSet {
+        RecordSet::rejected(error, RejectedBy::Leader)
+    }
+
+    /// Like [`RecordSet::refused`], for an error that the check `by` finds.
+    pub(crate) fn rejected(error: KafkaError, by: RejectedBy) -> RecordSet {
         let empty = seal(BatchHeader { records_count: 0, ..BatchHeader::PLAIN }, Bytes::new());
-        RecordSet::Batch(RecordBatch { fits: KnownCrc(Validity::Refused(error)), ..empty })
+        RecordSet::Batch(RecordBatch { fits: KnownCrc(Validity::Refused(error, by)), ..empty })
     }
 
     /// Returns this record set, compressed with `compression`.

@@ -10,17 +10,17 @@
 //! | no batch, several batches, or an old format from Produce version 3 on    | INVALID_RECORD               |
 //! | a base offset other than 0, a wrong count, records that cannot be parsed | INVALID_RECORD               |
 //! | a control batch, or a producer id without a sequence number              | INVALID_RECORD               |
-//! | the timestamp type `LogAppendTime`                                       | INVALID_TIMESTAMP            |
+//! | the timestamp type `LogAppendTime` in a format before v2                 | INVALID_TIMESTAMP            |
 //! | zstd before Produce version 7                                            | UNSUPPORTED_COMPRESSION_TYPE |
 //! | an unknown codec, or bytes that the codec cannot decompress              | UNKNOWN_SERVER_ERROR         |
 //! | more than the limits of [`ClientRecords`], which Kafka does not have     | MESSAGE_TOO_LARGE            |
 //!
 //! Releases before 2.4 return CORRUPT_MESSAGE instead of INVALID_RECORD (rule `compacted-topic`).
 //!
-//! Two defects are corrected: the largest timestamp in the header, and the offsets of the records. Kafka corrects those
-//! offsets only in a compressed batch.
+//! Two defects are corrected: the largest timestamp in the header, and offsets of records that are not consecutive. The
+//! leader may still reject a compressed batch for such offsets. In an uncompressed batch, Kafka stores them unchanged.
 
-use super::batch::{BatchHeader, LOG_OVERHEAD, MessageFormat, RecordBatch, RecordSet};
+use super::batch::{BatchHeader, LOG_OVERHEAD, MessageFormat, RecordBatch, RecordSet, RejectedBy};
 use super::compression::{CompressionType, DecompressError};
 use super::records::{self, COMPRESSION, CONTROL, LOG_APPEND_TIME, Record, TRANSACTIONAL, seal};
 use super::{message_set, varint};
@@ -93,11 +93,31 @@ impl ClientRecords {
     /// The error with which the leader must reject the records.
     pub fn validate(self, decompressed: &mut usize) -> Result<RecordSet, KafkaError> {
         let validated = match &self.entries[..] {
+            _ if self.has_base_offset() => Err(InvalidRecord),
             entries if !entries.iter().all(RecordBatch::is_valid) => Err(CorruptMessage),
             [batch] if batch.header.magic == 2 => validate_batch(batch, decompressed).map(RecordSet::Batch),
             entries => validate_messages(entries, decompressed),
         };
         validated.map_err(|error| if error == InvalidRecord { invalid_record(self.rule) } else { error })
+    }
+
+    /// Like [`ClientRecords::validate`], but replaces invalid records with a placeholder that the leader rejects.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn into_record_set(self, decompressed: &mut usize) -> RecordSet {
+        let largest = self.entries.iter().map(RecordBatch::size).max().unwrap_or(0);
+        let by = match self.has_base_offset() {
+            true => RejectedBy::Leader,
+            false => RejectedBy::LeaderIfFitting(u32::try_from(largest).unwrap_or(u32::MAX)),
+        };
+        self.validate(decompressed).unwrap_or_else(|error| RecordSet::rejected(error, by))
+    }
+
+    /// Returns whether the client has set the base offset of a batch of format v2, which must be 0.
+    fn has_base_offset(&self) -> bool {
+        let header = &self.entries[0].header;
+        header.magic == 2 && header.base_offset != Offset::ZERO
     }
 }
 
@@ -156,12 +176,8 @@ fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<Recor
     let compression = CompressionType::of(header.attributes).ok_or(UnknownServerError)?;
     let has_count = header.records_count > 0 && header.last_offset_delta == header.records_count - 1;
     let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
-    if header.base_offset != Offset::ZERO || !has_count || lacks_sequence || header.attributes & CONTROL != 0
-    {
+    if !has_count || lacks_sequence || header.attributes & CONTROL != 0 {
         return Err(InvalidRecord);
-    }
-    if header.attributes & LOG_APPEND_TIME != 0 {
-        return Err(KafkaError::InvalidTimestamp);
     }
     let plain = match compression {
         CompressionType::None => batch.records.clone(),
@@ -171,7 +187,10 @@ fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<Recor
     if summary.records_and_headers > ClientRecords::MOST_RECORDS {
         return Err(MessageTooLarge);
     }
-    let corrected = BatchHeader { max_timestamp: summary.max_timestamp, ..*header };
+    // With the timestamp type `LogAppendTime`, every record has the timestamp of the header.
+    let max_timestamp =
+        if header.attributes & LOG_APPEND_TIME == 0 { summary.max_timestamp } else { header.max_timestamp };
+    let corrected = BatchHeader { max_timestamp, ..*header };
     if !summary.has_consecutive_offsets {
         let uncompressed = BatchHeader { attributes: header.attributes & !COMPRESSION, ..*header };
         let mut bytes = Vec::with_capacity(plain.len());
@@ -180,7 +199,8 @@ fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<Recor
             let delta = timestamp.0.wrapping_sub(header.base_timestamp.0);
             records::encode(&mut bytes, delta, index, key.as_deref(), value.as_deref(), &headers);
         }
-        return Ok(seal(corrected, compression.compress(&bytes).into()));
+        let batch = seal(corrected, compression.compress(&bytes).into());
+        return Ok(if compression == CompressionType::None { batch } else { batch.renumbered() });
     }
     let copy = Bytes::copy_from_slice(&batch.records);
     Ok(if corrected == *header { RecordBatch::sealed(corrected, copy) } else { seal(corrected, copy) })
@@ -303,7 +323,7 @@ mod tests {
     #[test]
     fn invalid_headers_get_the_error_of_the_release() {
         type Change = fn(&mut BatchHeader);
-        let cases: [(Change, KafkaError); 10] = [
+        let cases: [(Change, KafkaError); 9] = [
             (|it| it.base_offset = Offset(i64::MAX), InvalidRecord),
             (|it| it.records_count = i32::MIN, InvalidRecord),
             (|it| it.last_offset_delta = i32::MAX, InvalidRecord),
@@ -311,7 +331,6 @@ mod tests {
             (|it| (it.records_count, it.last_offset_delta) = (i32::MAX, i32::MAX - 1), InvalidRecord),
             (|it| it.producer_id = 5, InvalidRecord),
             (|it| it.attributes |= CONTROL, InvalidRecord),
-            (|it| it.attributes |= LOG_APPEND_TIME, KafkaError::InvalidTimestamp),
             (|it| it.attributes |= 5, UnknownServerError),
             (|it| it.attributes |= 1, UnknownServerError),
         ];

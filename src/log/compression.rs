@@ -127,9 +127,9 @@ impl CompressionType {
     pub(super) fn decompress_within(self, bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
         match self {
             CompressionType::None => Ok(bytes.to_vec()),
-            CompressionType::Gzip => read_all(flate2::read::MultiGzDecoder::new(bytes), limit),
+            CompressionType::Gzip => decompress_gzip(bytes, limit),
             CompressionType::Snappy => decompress_snappy(bytes, limit),
-            CompressionType::Lz4 => read_all(lz4_flex::frame::FrameDecoder::new(bytes), limit),
+            CompressionType::Lz4 => decompress_lz4(bytes, limit),
             CompressionType::Zstd => {
                 read_all(zstandard::decoder(bytes).ok_or(DecompressError::Corrupt)?, limit)
             }
@@ -198,6 +198,69 @@ fn read_all(decoder: impl Read, limit: usize) -> Result<Vec<u8>, DecompressError
     if out.len() > limit { Err(DecompressError::TooLarge) } else { Ok(out) }
 }
 
+/// Decompresses gzip members as Java's `GZIPInputStream` does, which ignores bytes after a member that start no other.
+fn decompress_gzip(mut bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
+    let mut out = read_all(flate2::bufread::GzDecoder::new(&mut bytes), limit)?;
+    while !bytes.is_empty() {
+        let member = flate2::bufread::GzDecoder::new(&mut bytes);
+        if member.header().is_none() {
+            break;
+        }
+        out.extend(read_all(member, limit - out.len())?);
+    }
+    Ok(out)
+}
+
+/// Decompresses an LZ4 frame as Kafka's `Lz4BlockInputStream` does. Unlike the LZ4 libraries, it requires independent
+/// blocks and an end mark, verifies neither the size nor the checksum of the content, and ignores what follows the frame.
+fn decompress_lz4(mut bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
+    const MAGIC: u32 = 0x184D_2204;
+    const VERSION_1_WITH_INDEPENDENT_BLOCKS: u8 = 0x60;
+    const BLOCK_CHECKSUMS: u8 = 0x10;
+    const CONTENT_SIZE: u8 = 0x08;
+    const CONTENT_CHECKSUM: u8 = 0x04;
+    const UNCOMPRESSED: u32 = 1 << 31;
+    fn take<'a>(bytes: &mut &'a [u8], count: usize) -> Result<&'a [u8], DecompressError> {
+        bytes.split_off(..count).ok_or(DecompressError::Corrupt)
+    }
+    fn number(bytes: &mut &[u8]) -> Result<u32, DecompressError> {
+        take(bytes, 4).map(|it| u32::from_le_bytes([it[0], it[1], it[2], it[3]]))
+    }
+    let require = |holds: bool| if holds { Ok(()) } else { Err(DecompressError::Corrupt) };
+    let checksum = |bytes: &[u8]| twox_hash::XxHash32::oneshot(0, bytes);
+
+    require(number(&mut bytes)? == MAGIC)?;
+    let &[flags, size_code, ..] = bytes else { return Err(DecompressError::Corrupt) };
+    require(
+        flags & !(BLOCK_CHECKSUMS | CONTENT_SIZE | CONTENT_CHECKSUM) == VERSION_1_WITH_INDEPENDENT_BLOCKS,
+    )?;
+    require(matches!(size_code, 0x40 | 0x50 | 0x60 | 0x70))?;
+    let descriptor = take(&mut bytes, if flags & CONTENT_SIZE == 0 { 2 } else { 10 })?;
+    require(take(&mut bytes, 1)?[0] == (checksum(descriptor) >> 8) as u8)?;
+    let (largest, mut out) = (1_usize << (8 + 2 * (size_code >> 4)), Vec::new());
+    loop {
+        let header = number(&mut bytes)?;
+        let length = (header & !UNCOMPRESSED) as usize;
+        if length == 0 {
+            return take(&mut bytes, if flags & CONTENT_CHECKSUM == 0 { 0 } else { 4 }).map(|_| out);
+        }
+        require(length <= largest)?;
+        let (block, start) = (take(&mut bytes, length)?, out.len());
+        require(flags & BLOCK_CHECKSUMS == 0 || number(&mut bytes)? == checksum(block))?;
+        if header & UNCOMPRESSED == 0 {
+            // One byte of a block produces at most 255 bytes.
+            out.resize(start + largest.min(255 * length), 0);
+            let written = lz4_flex::block::decompress_into(block, &mut out[start..]);
+            out.truncate(start + written.map_err(|_| DecompressError::Corrupt)?);
+        } else {
+            out.extend_from_slice(block);
+        }
+        if out.len() > limit {
+            return Err(DecompressError::TooLarge);
+        }
+    }
+}
+
 /// Decompresses snappy data in either of two formats: the length-prefixed blocks that the snappy-java library writes,
 /// or the single raw block that other clients write.
 fn decompress_snappy(bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
@@ -254,6 +317,33 @@ mod tests {
         for compression in [CompressionType::Gzip, CompressionType::Snappy, CompressionType::Zstd] {
             let both = [compression.compress(b"order "), compression.compress(b"1")].concat();
             assert_eq!(compression.decompress(&both).unwrap(), b"order 1", "{compression:?}");
+        }
+    }
+
+    #[test]
+    fn bytes_after_a_gzip_member_or_an_lz4_frame_are_ignored() {
+        for compression in [CompressionType::Gzip, CompressionType::Lz4] {
+            let padded = [compression.compress(b"order 1"), vec![0; 30]].concat();
+            assert_eq!(compression.decompress(&padded).unwrap(), b"order 1", "{compression:?}");
+        }
+    }
+
+    #[test]
+    fn an_lz4_frame_needs_independent_blocks_and_an_end_mark() {
+        use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
+        let frame = |info: FrameInfo| {
+            let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
+            encoder.write_all(b"order 1").unwrap();
+            encoder.finish().unwrap()
+        };
+        let checked =
+            frame(FrameInfo::new().block_checksums(true).content_checksum(true).content_size(Some(7)));
+        assert_eq!(CompressionType::Lz4.decompress(&checked).unwrap(), b"order 1");
+        let (plain, linked) =
+            (frame(FrameInfo::new()), frame(FrameInfo::new().block_mode(BlockMode::Linked)));
+        let legacy = b"\x02\x21\x4c\x18\x08\0\0\0\x70order 1";
+        for rejected in [&plain[..plain.len() - 4], &linked[..], &legacy[..]] {
+            assert_eq!(CompressionType::Lz4.decompress(rejected), None);
         }
     }
 

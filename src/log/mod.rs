@@ -55,3 +55,8 @@ pub use client_records::ClientRecords;
 pub(crate) use future::CopyError;
 pub use retention::{DeletedSegments, RetentionLimit};
 pub use validation::InvalidRecords;
+#[cfg(any(test, feature = "wire"))]
+pub(crate) use validation::RecordDefect;
+#[doc(hidden)]
+pub use validation::RecordRequirements;
+pub(crate) use validation::Rejection;

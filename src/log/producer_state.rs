@@ -44,6 +44,9 @@ use std::sync::Arc;
 /// The file name suffix of a producer snapshot.
 pub const SUFFIX: &str = ".snapshot";
 
+/// The epoch of an unknown producer. Kafka treats a producer whose batches have this epoch as unknown too.
+const NO_EPOCH: i16 = -1;
+
 /// The metadata of one of a producer's recent batches, which is retained to detect duplicates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Remembered {
@@ -186,11 +189,12 @@ impl ProducerStates {
         if header.attributes & CONTROL != 0 {
             return known.map_or(Ok(()), |known| check_marker(batch, known)).or_else(refuse);
         }
-        let Some(known) = known else {
-            let first =
-                if of_coordinator { Ok(()) } else { rules.first_sequence.check(header.base_sequence) };
-            return first.or_else(refuse);
+        let check_first = || match of_coordinator {
+            _ if header.producer_epoch < NO_EPOCH => refuse(KafkaError::InvalidProducerEpoch),
+            true => Ok(()),
+            false => rules.first_sequence.check(header.base_sequence).or_else(refuse),
         };
+        let Some(known) = known else { return check_first() };
         let batch = Remembered::of(header);
         if known.epoch == header.producer_epoch && !of_coordinator {
             let same = |old: &&Remembered| {
@@ -200,6 +204,9 @@ impl ProducerStates {
                 let first = old.last_offset + -i64::from(old.offset_delta);
                 return Err(LogError::Duplicate { first, last: old.last_offset, timestamp: old.timestamp });
             }
+        }
+        if known.epoch == NO_EPOCH && known.transaction.is_none() {
+            return check_first();
         }
         if header.producer_epoch < known.epoch {
             return refuse(KafkaError::InvalidProducerEpoch);

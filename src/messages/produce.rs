@@ -13,14 +13,13 @@
 //! | response.current_leader   | 10 (KIP-951) | names the new leader, so the producer needs no Metadata request  |
 //!
 //! Records use message format v1 up to version 2 of the request, and format v2 from version 3 on.
-//!
-//! Left out: record errors of version 8 (KIP-467).
 
 use super::error_codes::ErrorCodes;
 use super::fetch::CurrentLeader;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, Topic, TopicId, TopicPartition};
+use crate::log::RecordRequirements;
 use crate::log::batch::RecordSet;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
@@ -97,6 +96,12 @@ pub struct ProduceResponse {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub codes: ErrorCodes,
+    /// The partitions that were rejected for invalid records, each with the leader's requirements. The record errors of
+    /// version 8 (KIP-467) follow from them.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub unmet: Vec<(TopicPartition, RecordRequirements)>,
 }
 
 /// The result of producing one batch.
@@ -106,9 +111,9 @@ pub struct ProduceOutcome {
     pub partition: TopicPartition,
     /// The offset of the batch's first record, or an error.
     pub result: Result<Offset, KafkaError>,
-    /// The append time, if the topic uses `LogAppendTime`.
+    /// The append time, if the topic uses `LogAppendTime`. For a duplicate, the timestamp of the original batch.
     pub log_append_time: Option<Timestamp>,
-    /// The partition's log start offset (from version 5 on).
+    /// The partition's log start offset (from version 5 on). Only some errors come with it.
     pub log_start_offset: Option<Offset>,
     /// The partition's current leader, if the responding broker is not the leader (from version 10 on).
     pub current_leader: Option<CurrentLeader>,
@@ -132,7 +137,12 @@ impl ProduceRequest {
 impl ProduceResponse {
     /// Creates a produce response with the given results and no throttle time.
     pub fn of(partitions: Vec<ProduceOutcome>) -> ProduceResponse {
-        ProduceResponse { partitions, throttle_time: Micros::ZERO, codes: ErrorCodes::NONE }
+        ProduceResponse {
+            partitions,
+            throttle_time: Micros::ZERO,
+            codes: ErrorCodes::NONE,
+            unmet: Vec::new(),
+        }
     }
 
     /// Returns the offset or the error of one of this response's partitions.

@@ -17,17 +17,16 @@
 //! for the high watermark in the same way ([`crate::log::producer_state`]).
 //!
 //! This broker's coordinators append through the same path, as with `acks=all`, and get a result instead of a response.
-//!
-//! Left out: record errors (KIP-467).
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
+use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use crate::log::InvalidRecords;
 use crate::log::batch::RecordSet;
 use crate::log::partition_log::LogError;
+use crate::log::{RecordRequirements, Rejection};
 use crate::messages::Response;
 use crate::messages::error_codes::ErrorCodes;
 use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
@@ -100,6 +99,8 @@ struct PartitionStatus {
     /// Whether the broker knew the partition when the request arrived. A delayed request watches only known partitions:
     /// the purgatory indexes watchers by partition number, and an unknown partition's number can be arbitrarily large.
     is_known: bool,
+    /// The leader's requirements, if the batch was rejected because some records do not meet them.
+    unmet: Option<Box<RecordRequirements>>,
 }
 
 /// The result of appending a producer's batch: either the batch was appended, or it is a duplicate. Both cases say
@@ -109,6 +110,24 @@ enum AppendResult {
     Appended(Offset, RecordSet),
     /// The batch is a duplicate of the one at these offsets, and was not appended.
     Duplicate { first: Offset, last: Offset, timestamp: Timestamp },
+}
+
+/// Returns whether the response for a batch that was not appended has the log start offset. Kafka omits it for expected
+/// errors, and if the batch `is_refused` before it reaches the partition.
+fn reports_log_start(error: KafkaError, is_refused: bool, era: &Era) -> bool {
+    const EXPECTS_INVALID_TIMESTAMPS: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 4, 0))];
+    match error {
+        // Kafka finds this error in the log, also where the simulator finds it during the verification.
+        KafkaError::OutOfOrderSequenceNumber => true,
+        KafkaError::UnknownTopicOrPartition
+        | KafkaError::NotLeaderOrFollower
+        | KafkaError::MessageTooLarge
+        | KafkaError::RecordListTooLarge
+        | KafkaError::CorruptMessage
+        | KafkaError::KafkaStorageError => false,
+        KafkaError::InvalidTimestamp => !era.release.is_in(EXPECTS_INVALID_TIMESTAMPS),
+        _ => !is_refused,
+    }
 }
 
 impl Delayed for DelayedProduce {
@@ -270,23 +289,23 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> PartitionStatus {
         let rules = &self.era.rules;
-        let accepted =
-            refused.map_or_else(|| self.hosted(tp), |code| Err(code.closest())).and_then(|hosted| {
-                Self::validate_produce(hosted, rules, acks)?;
-                hosted.log.validate_records(&records, env.wall).map_err(|invalid| match invalid {
-                    InvalidRecords::Timestamp => KafkaError::InvalidTimestamp,
-                    InvalidRecords::MissingKey => rules.compacted_topic.error(),
-                })
-            });
+        let hosted = refused.map_or_else(|| self.hosted(tp), |code| Err(code.closest()));
+        let ready = hosted.and_then(|hosted| Self::validate_produce(hosted, rules, acks).map(|()| hosted));
         let afterwards =
-            accepted == Err(KafkaError::NotEnoughReplicas) && rules.planted.refuses_after_the_append();
-        if afterwards {
+            matches!(ready, Err(KafkaError::NotEnoughReplicas)) && rules.planted.refuses_after_the_append();
+        let planted = afterwards.then(|| records.clone());
+        let accepted = ready
+            .map_err(Rejection::from)
+            .and_then(|hosted| hosted.log.accept_records(records, env.wall, &self.era));
+        let unmet = accepted.as_ref().err().and_then(|rejection| rejection.unmet).map(Box::new);
+        if let Some(records) = planted {
             // A bug that the simulator injects to test its checks: the records are appended although the response is an
             // error.
-            let _ = self.append_to_log(tp, records.clone(), env);
+            let _ = self.append_to_log(tp, records, env);
             env.mark(tp);
         }
-        let appended = accepted.and_then(|()| self.append_to_log(tp, records, env));
+        let appended =
+            accepted.map_err(|it| it.error).and_then(|records| self.append_to_log(tp, records, env));
         if let Err(error) = &appended {
             let (error, code) = (*error, refused.unwrap_or((*error).into()));
             env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error, code }));
@@ -317,8 +336,11 @@ impl ReplicaManager {
             // `replica.lag.time.max.ms`.
             self.complete_delayed(tp, env);
         }
-        let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);
-        let log_start = self.partition(tp).map(|partition| partition.log.start_offset());
+        let log = self.partition(tp).map(|partition| &partition.log);
+        let has_time = !is_new || log.is_some_and(|log| log.config().log_append_time);
+        let has_start =
+            appended.err().is_none_or(|error| reports_log_start(error, refused.is_some(), &self.era));
+        let log_start = log.filter(|_| has_start).map(|log| log.start_offset());
         PartitionStatus {
             required: match self.era.rules.planted.acknowledges_one_short() {
                 true => appended.map_or(Offset::NONE, |(base_offset, ..)| base_offset),
@@ -327,9 +349,10 @@ impl ReplicaManager {
             waits: appended.is_ok(),
             is_known: appended.is_ok() || self.hosted(tp).err() != Some(KafkaError::UnknownTopicOrPartition),
             names_leader: version >= NAMES_LEADER,
+            unmet,
             outcome: ProduceOutcome {
                 partition: tp,
-                log_append_time: stamped.and_then(|_| Some(appended.ok()?.2)),
+                log_append_time: appended.ok().filter(|_| has_time).map(|(.., timestamp)| timestamp),
                 result: appended.map(|(base_offset, ..)| {
                     base_offset + i64::from(self.era.rules.planted.answers_the_next_offset())
                 }),
@@ -458,12 +481,12 @@ impl ReplicaManager {
                     }
                     outcome
                 };
+                let unmet =
+                    |batch: &PartitionStatus| Some((batch.outcome.partition, *batch.unmet.as_deref()?));
+                let unmet = produce.batches.iter().filter_map(unmet).collect();
                 let partitions = produce.batches.into_iter().map(with_leader).collect();
-                self.reply(
-                    reply_to,
-                    Response::with_codes(ProduceResponse::of(partitions), produce.codes),
-                    env,
-                );
+                let response = ProduceResponse { unmet, ..ProduceResponse::of(partitions) };
+                self.reply(reply_to, Response::with_codes(response, produce.codes), env);
             }
             Recipient::Owner(owner, ticket) => {
                 let results = produce.batches.into_iter().map(|batch| (owner, ticket, batch.outcome.result));

@@ -1,18 +1,18 @@
 //! Produce: a client's record bytes become validated record sets.
 //!
-//! Invalid records are replaced with a placeholder that the leader rejects ([`RecordSet::refused`]), so the
+//! Invalid records are replaced with a placeholder that the broker rejects ([`RecordSet::refused`]), so the
 //! rejection appears in the run's story.
 //!
-//! Left out: the error message of version 8, and its record errors other than a missing key (KIP-467); writes to
-//! internal topics with the `client.id` `__admin_client`.
+//! Left out: writes to internal topics with the `client.id` `__admin_client`.
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, keep_last};
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
-use crate::log::ClientRecords;
-use crate::log::batch::RecordSet;
+use crate::log::batch::{RecordSet, RejectedBy};
+use crate::log::records::Record;
+use crate::log::{ClientRecords, RecordDefect, RecordRequirements};
 use crate::messages::produce::{
     Acks, ProduceOutcome, ProduceRequest, ProduceResponse, REQUIRES_TRANSACTIONAL_ID,
 };
@@ -22,7 +22,6 @@ use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 const REQUEST: Layout = Layout {
     topics: "TopicData",
@@ -78,7 +77,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         2.. if transactional_id.is_some() && release.is_in(CHECKS_SINGLE_PRODUCER) => {
             Some(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         }
-        _ => acks.is_none().then_some(ErrorCode::INVALID_REQUIRED_ACKS),
+        _ => None,
     };
     let (mut partitions, mut topic_ids, mut decompressed) = (Vec::new(), BTreeMap::new(), 0);
     for (one, records) in requested.iter_mut().zip(parsed) {
@@ -92,11 +91,15 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
             one.partition = Err(ErrorCode::UNKNOWN_TOPIC_ID);
             continue;
         }
-        let records = match context.is_memory_full() {
-            true => Err(KafkaError::KafkaStorageError),
-            false => records.and_then(|records| records.validate(&mut decompressed)),
+        let records = match records {
+            Err(error) => RecordSet::rejected(error, RejectedBy::Handler),
+            Ok(_) if acks.is_none() => {
+                RecordSet::rejected(KafkaError::InvalidRequiredAcks, RejectedBy::Handler)
+            }
+            Ok(_) if context.is_memory_full() => RecordSet::refused(KafkaError::KafkaStorageError),
+            Ok(records) => records.into_record_set(&mut decompressed),
         };
-        partitions.push((partition, records.unwrap_or_else(RecordSet::refused)));
+        partitions.push((partition, records));
     }
     let sent: Vec<RecordSet> = partitions.iter().map(|(_, records)| records.clone()).collect();
     let produce = ProduceRequest {
@@ -126,30 +129,37 @@ fn respond(
 ) -> Struct {
     let mut leaders = Leaders::default();
     let outcomes = response.partitions.iter().zip(sent);
+    let unmet: BTreeMap<_, _> = response.unmet.iter().copied().collect();
     let mut errors_left = MOST_RECORD_ERRORS;
     let topics = RESPONSE.write_in_order(requested, outcomes, |_, outcome| match outcome {
-        Err(error) => fields! { ErrorCode: error, BaseOffset: -1 },
+        Err(error) => {
+            let message = (error == ErrorCode::INVALID_PRODUCER_ID_MAPPING)
+                .then_some("Transactional records contained more than one producer ID");
+            fields! { ErrorCode: error, BaseOffset: -1, ErrorMessage: message }
+        }
         Ok((outcome, records)) => {
             let ProduceOutcome { partition, log_append_time, log_start_offset, current_leader, .. } =
                 *outcome;
             let result = response.result_of(outcome);
-            let is_refused = records.entries()[0].refusal().is_some();
-            // The leader returns INVALID_RECORD for well-formed records only if the topic requires keys.
-            let record_errors = match !is_refused && result == Err(ErrorCode::INVALID_RECORD) {
-                true => missing_keys(&records, partition, errors_left),
-                false => Vec::new(),
+            let explanation = match (result, unmet.get(&partition)) {
+                (Err(error), Some(unmet)) => {
+                    record_errors(error, *unmet, &records, partition, &mut errors_left)
+                }
+                // An error that the log itself has found comes with the log start offset.
+                (Err(error), None) if log_start_offset.is_none() => {
+                    fields! { ErrorMessage: verification_message(error) }
+                }
+                _ => Struct::default(),
             };
-            errors_left -= record_errors.len();
             let error = result.err().map(|error| as_sent(error, context));
             let current_leader = current_leader.filter(|_| error == Some(ErrorCode::NOT_LEADER_OR_FOLLOWER));
-            fields! {
+            explanation.and(fields! {
                 ErrorCode: error,
                 BaseOffset: result.map_or(-1, |offset| offset.0),
                 LogAppendTimeMs: log_append_time.map(|time| time.0),
                 LogStartOffset: log_start_offset,
-                RecordErrors: record_errors,
                 CurrentLeader: current_leader.map(|current| leaders.add(current)),
-            }
+            })
         }
     });
     topics.and(fields! {
@@ -158,15 +168,67 @@ fn respond(
     })
 }
 
-/// Returns a record error for each record without a key, up to `most`. Clients use these errors to tell the invalid
-/// records from the others in the rejected batch.
-fn missing_keys(set: &RecordSet, partition: TopicPartition, most: usize) -> Vec<Struct> {
-    let message: Arc<str> =
-        format!("Compacted topic cannot accept message without key in topic partition {partition}").into();
-    let records = set.entries().iter().flat_map(|batch| batch.records().flatten());
-    let without_key = (0_i32..).zip(records).filter(|(_, record)| record.key.is_none());
-    let error = |index: i32| fields! { BatchIndex: index, BatchIndexErrorMessage: message.clone() };
-    without_key.take(most).map(|(index, _)| error(index)).collect()
+/// Returns the fields `RecordErrors` and `ErrorMessage` for a batch with invalid records. Clients use the record errors
+/// to tell the invalid records from the others. At most `left` records are listed, which is reduced by their number.
+fn record_errors(
+    error: ErrorCode,
+    unmet: RecordRequirements,
+    set: &RecordSet,
+    partition: TopicPartition,
+    left: &mut usize,
+) -> Struct {
+    let describe = |(index, record, defect): (i32, Record, RecordDefect)| {
+        let (offset, timestamp) = (record.offset, record.timestamp.0);
+        let millis = |limit: Option<Micros>| limit.map_or(i64::MAX, |limit| limit.millis() as i64);
+        let message = match defect {
+            RecordDefect::MissingKey => {
+                format!("Compacted topic cannot accept message without key in topic partition {partition}")
+            }
+            RecordDefect::TimestampOutOfRange => format!(
+                "Timestamp {timestamp} of message with offset {offset} is out of range. The timestamp should be \
+                 within [{}, {}]",
+                unmet.wall.0.wrapping_sub(millis(unmet.before_max)),
+                unmet.wall.0.wrapping_add(millis(unmet.after_max)),
+            ),
+            RecordDefect::TimestampType => format!(
+                "Invalid timestamp type in message DefaultRecord(offset={offset}, timestamp={timestamp}, key={} \
+                 bytes, value={} bytes). Producer should not set timestamp type to LogAppendTime.",
+                record.key.map_or(0, |key| key.len()),
+                record.value.map_or(0, |value| value.len()),
+            ),
+        };
+        (index, message)
+    };
+    let mut defects = unmet.defects(set);
+    let listed: Vec<(i32, String)> = defects.by_ref().take(*left).map(describe).collect();
+    *left -= listed.len();
+    let message = if error == ErrorCode::INVALID_TIMESTAMP {
+        "One or more records have been rejected due to invalid timestamp".to_owned()
+    } else {
+        let show = |(index, message): &(i32, String)| {
+            format!("RecordError(batchIndex={index}, message='{message}')")
+        };
+        format!(
+            "One or more records have been rejected due to {} record errors in total, and only showing the first \
+             three errors at most: [{}]",
+            listed.len() + defects.count(),
+            listed.iter().take(3).map(show).collect::<Vec<_>>().join(", "),
+        )
+    };
+    let listed =
+        listed.into_iter().map(|(index, it)| fields! { BatchIndex: index, BatchIndexErrorMessage: it });
+    fields! { RecordErrors: listed.collect::<Vec<_>>(), ErrorMessage: message }
+}
+
+/// Returns the message for an error with which the verification of a transaction has ended (KIP-890).
+fn verification_message(error: ErrorCode) -> Option<&'static str> {
+    match error {
+        ErrorCode::INVALID_TXN_STATE => Some("Partition was not added to the transaction"),
+        ErrorCode::NOT_ENOUGH_REPLICAS => {
+            Some("Unable to verify the partition has been added to the transaction.")
+        }
+        _ => None,
+    }
 }
 
 /// Returns the code under which a response of this version reports an error.
