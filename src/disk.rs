@@ -121,4 +121,25 @@ pub trait Disk {
     fn delete(&mut self, path: &str) -> Result<(), DiskError>;
     /// Makes a directory's entries durable (fsync of the directory).
     fn flush_directory(&mut self, path: &str) -> Result<(), DiskError>;
+
+    /// Returns the size of the volume that has a log directory.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    fn space(&self, directory: &str) -> Space {
+        let _ = directory;
+        Space { total: u64::MAX, usable: u64::MAX }
+    }
+}
+
+/// The size of a volume in bytes. `u64::MAX` stands for no limit.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Space {
+    /// The capacity of the volume.
+    pub total: u64,
+    /// The bytes that can still be written.
+    pub usable: u64,
 }

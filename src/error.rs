@@ -264,6 +264,8 @@ errors! {
     pub(crate) INCONSISTENT_TOPIC_ID = 103, retriable: true, metadata: true;
     /// The request has the id of another cluster.
     pub(crate) INCONSISTENT_CLUSTER_ID = 104, retriable: false, metadata: false;
+    /// A fetch session names topics by id and the request by name, or the reverse (KIP-516).
+    pub(crate) FETCH_SESSION_TOPIC_ID_ERROR = 106, retriable: true, metadata: false;
     /// The request is for a controller's listener but was sent to a broker's, or the reverse (KIP-919).
     pub MISMATCHED_ENDPOINT_TYPE = 114, retriable: false, metadata: false;
     /// The request names an unknown type of listener (KIP-919).

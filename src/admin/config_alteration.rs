@@ -4,9 +4,9 @@
 use crate::command::{OperatorError, refuse};
 use crate::config::{
     BrokerConfig, ConfigKind, DefaultValue, Definition, Reconfiguration, StoredSettings, ValueType,
-    reconfiguration, validate_throttle_rates,
+    default_of, reconfiguration, validate_throttle_rates,
 };
-use crate::era::Era;
+use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::messages::alter_configs::AlterConfigsResponse;
 use crate::messages::complete_incremental_alter_configs::{
@@ -18,6 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum length of a value in bytes. DescribeConfigs could not return a longer string.
 const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
+
+/// The releases in which `DynamicBrokerConfig` is Java code, which prints a set differently from Scala.
+const PRINTS_JAVA_SETS: &[(Release, Release)] = &[(Release::new(4, 3, 0), Release::NEXT)];
 
 /// Configuration changes by name. A value of `None` deletes the setting.
 pub(crate) type Changes = BTreeMap<String, Option<String>>;
@@ -67,7 +70,22 @@ impl ConfigAlteration {
 
     /// Returns the changes that the request makes to the resource's `stored` settings. Only settings that are stored
     /// are deleted.
-    pub fn changes(&self, stored: &StoredSettings, era: &Era) -> Result<Changes, OperatorError> {
+    pub fn changes(
+        &self,
+        stored: &StoredSettings,
+        era: &Era,
+        has_zookeeper: bool,
+    ) -> Result<Changes, OperatorError> {
+        let kind = match self.resource {
+            ConfigResource::Topic(_) => ConfigKind::Topic,
+            ConfigResource::Broker(_) => ConfigKind::Broker,
+        };
+        // Like Kafka, a change of a list starts from the release's default, and ignores the broker's.
+        let list = |name: &str, operation: &ConfigOperation| -> Result<String, OperatorError> {
+            check_operation(kind, name, operation, era.release, has_zookeeper)?;
+            let default = || default_of(kind, era, name).and_then(DefaultValue::text);
+            Ok(stored.get(name).cloned().or_else(default).unwrap_or_default())
+        };
         let mut changes = Changes::new();
         if self.form == Form::AlterConfigs {
             changes.extend(stored.keys().map(|name| (name.clone(), None)));
@@ -78,14 +96,19 @@ impl ConfigAlteration {
                 ConfigOperation::Delete if stored.contains_key(name) => None,
                 ConfigOperation::Delete => continue,
                 ConfigOperation::Append(added) => {
-                    let (list, mut seen) = (self.list("APPEND", name, stored, era)?, BTreeSet::new());
-                    let all = elements(&list).chain(elements(added)).filter(|element| seen.insert(*element));
-                    Some(all.collect::<Vec<_>>().join(","))
+                    let list = list(name, operation)?;
+                    let mut seen: BTreeSet<&str> = elements(&list).collect();
+                    let added = operands(added).filter(|element| seen.insert(*element));
+                    Some(elements(&list).chain(added).collect::<Vec<_>>().join(","))
                 }
                 ConfigOperation::Subtract(removed) => {
-                    let list = self.list("SUBTRACT", name, stored, era)?;
-                    let removed: BTreeSet<&str> = elements(removed).collect();
-                    let kept = elements(&list).filter(|element| !removed.contains(element));
+                    let list = list(name, operation)?;
+                    // Each operand removes only the first element that equals it.
+                    let mut left: BTreeMap<&str, usize> = BTreeMap::new();
+                    operands(removed).for_each(|element| *left.entry(element).or_default() += 1);
+                    let mut is_removed =
+                        |element| left.get_mut(element).filter(|count| **count > 0).map(|count| *count -= 1);
+                    let kept = elements(&list).filter(|element| is_removed(*element).is_none());
                     Some(kept.collect::<Vec<_>>().join(","))
                 }
             };
@@ -97,32 +120,43 @@ impl ConfigAlteration {
         }
         Ok(changes)
     }
-
-    /// Returns the list that an APPEND or SUBTRACT operation starts from: the stored value, or else the default of the
-    /// release. Like Kafka, it ignores the broker's default for a topic setting.
-    fn list(
-        &self,
-        operation: &str,
-        name: &str,
-        stored: &StoredSettings,
-        era: &Era,
-    ) -> Result<String, OperatorError> {
-        let kind = match self.resource {
-            ConfigResource::Topic(_) => ConfigKind::Topic,
-            ConfigResource::Broker(_) => ConfigKind::Broker,
-        };
-        let is_list = |definition: &&Definition| definition.type_in(era.release) == ValueType::List;
-        let Some(definition) = Definition::find(kind, name).filter(is_list) else {
-            let message = format!("Can't {operation} to key {name} because its type is not LIST.");
-            return Err(OperatorError::new(KafkaError::InvalidConfig, message));
-        };
-        let default = || definition.default_in(era.release).and_then(DefaultValue::text);
-        Ok(stored.get(name).cloned().or_else(default).unwrap_or_default())
-    }
 }
 
+/// Rejects an APPEND or SUBTRACT operation on a setting that is not a list.
+pub(crate) fn check_operation(
+    kind: ConfigKind,
+    name: &str,
+    operation: &ConfigOperation,
+    release: Release,
+    has_zookeeper: bool,
+) -> Result<(), OperatorError> {
+    let verb = match operation {
+        ConfigOperation::Append(_) => "append",
+        ConfigOperation::Subtract(_) => "subtract",
+        ConfigOperation::Set(_) | ConfigOperation::Delete => return Ok(()),
+    };
+    let definition = Definition::find(kind, name).filter(|it| it.default_in(release).is_some());
+    let message = match definition.map(|definition| definition.type_in(release)) {
+        Some(ValueType::List) => return Ok(()),
+        // The KRaft controller changes the settings of topics. All other changes are first tried by a broker.
+        _ if kind == ConfigKind::Topic && !has_zookeeper => {
+            format!("Can't {} to key {name} because its type is not LIST.", verb.to_uppercase())
+        }
+        Some(_) => format!("Config value {verb} is not allowed for config key: {name}"),
+        None => format!("Unknown config name: {name}"),
+    };
+    refuse(KafkaError::InvalidConfig, message)
+}
+
+/// Returns the elements of a stored list. As in Kafka, spaces are part of an element here.
 fn elements(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim).filter(|element| !element.is_empty())
+    list.split(',').filter(|element| !element.is_empty())
+}
+
+/// Returns the elements that an operation appends or subtracts, as Java's `String.split` finds them.
+fn operands(value: &str) -> impl Iterator<Item = &str> {
+    let kept = value.trim_end_matches(',');
+    kept.split(',').filter(move |_| !kept.is_empty() || value.is_empty())
 }
 
 /// Validates changes to the dynamic settings of brokers (`DynamicBrokerConfig.validate`). `config` has the static
@@ -135,8 +169,10 @@ pub(crate) fn validate_broker_changes(
     let fixed = |name: &&String| reconfiguration(name) == Reconfiguration::Refused;
     let fixed: Vec<&str> = changes.keys().filter(fixed).map(String::as_str).collect();
     if !fixed.is_empty() {
-        let config_names = fixed.join(", ");
-        let message = format!("Cannot update these configs dynamically: Set({config_names})");
+        let names = fixed.join(", ");
+        let set =
+            if era.release.is_in(PRINTS_JAVA_SETS) { format!("[{names}]") } else { format!("Set({names})") };
+        let message = format!("Cannot update these configs dynamically: {set}");
         return refuse(KafkaError::InvalidRequest, message);
     }
     let of_topics = changes.iter().filter_map(|(name, value)| match reconfiguration(name) {
@@ -161,4 +197,36 @@ pub(crate) fn validate_broker_changes(
         return refuse(KafkaError::InvalidRequest, error.to_string());
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::Topic;
+
+    #[test]
+    fn lists_are_changed_element_by_element_without_trimming() {
+        use ConfigOperation::{Append, Subtract};
+        let era = Era::parse("4.4").expect("a release");
+        for (stored, operation, expected) in [
+            (None, Append("compact".into()), "delete,compact"),
+            (Some("delete,delete"), Append("delete".into()), "delete,delete"),
+            (Some("delete,delete"), Subtract("delete".into()), "delete"),
+            (Some("delete, compact"), Subtract("compact".into()), "delete, compact"),
+            (Some("delete"), Append(String::new()), "delete,"),
+        ] {
+            let name = "cleanup.policy".to_owned();
+            let alteration = ConfigAlteration {
+                resource: ConfigResource::Topic(Topic::new("t")),
+                validate_only: false,
+                operations: [(name.clone(), operation)].into(),
+                form: Form::Incremental,
+            };
+            let stored = stored.map(|value| (name.clone(), value.to_owned())).into_iter().collect();
+            assert_eq!(
+                alteration.changes(&stored, &era, false),
+                Ok([(name, Some(expected.to_owned()))].into())
+            );
+        }
+    }
 }

@@ -11,7 +11,8 @@
 //!
 //! Left out: `--if-not-exists` and `--disable-rack-aware`.
 //!
-//! From 3.0 on Kafka's tool sends a request to a broker, and that broker takes the same steps.
+//! From 3.0 on Kafka's tool sends a request to a broker, and that broker takes the same steps. For a real client's
+//! request, the broker validates the settings last, and from 3.1 on rejects a topic that is marked for deletion.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
@@ -20,6 +21,7 @@ use super::tool::{
 };
 use super::topic_name;
 use crate::command::{OperatorError, Placement, refuse};
+use crate::config::TieredStorage;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
@@ -27,10 +29,14 @@ use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::node::Entropy;
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{
-    BROKER_IDS, ReplicaAssignment, TOPICS, ZnodeData, broker_path, topic_config_path, topic_path,
+    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, TOPICS, ZnodeData, broker_path, topic_config_path,
+    topic_path,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// The releases in which a broker does not create a topic that is marked for deletion.
+const CHECKS_DELETION_MARK: &[(Release, Release)] = &[(Release::new(3, 1, 0), Release::NEXT)];
 
 /// The state of a running command that creates a topic.
 #[derive(Clone, Debug)]
@@ -41,6 +47,8 @@ pub(crate) struct CreateTopic {
     /// The replica assignment: the explicit one, or the computed one once the live brokers are known.
     assignment: BTreeMap<i32, Vec<BrokerId>>,
     stage: Stage,
+    /// How the broker treats tiered storage, if a broker runs this command for a real client's request.
+    of_request: Option<TieredStorage>,
 }
 
 #[derive(Clone, Debug)]
@@ -56,13 +64,27 @@ enum Stage {
 
 impl CreateTopic {
     pub(crate) fn new(topic: Topic, placement: Placement, settings: BTreeMap<String, String>) -> CreateTopic {
-        CreateTopic { topic, placement, settings, assignment: BTreeMap::new(), stage: Stage::Begin }
+        CreateTopic {
+            topic,
+            placement,
+            settings,
+            assignment: BTreeMap::new(),
+            stage: Stage::Begin,
+            of_request: None,
+        }
+    }
+
+    /// Makes this the command that a broker runs for a real client's request.
+    pub(crate) fn of_request(self, tiered_storage: TieredStorage) -> CreateTopic {
+        CreateTopic { of_request: Some(tiered_storage), ..self }
     }
 
     pub(crate) fn proceed(&mut self, outcome: Outcome, era: &Era, entropy: &mut dyn Entropy) -> Step {
         match &mut self.stage {
             Stage::Begin => {
-                validate_settings(&self.settings, era)?;
+                if self.of_request.is_none() {
+                    validate_settings(&self.settings, era)?;
+                }
                 match &self.placement {
                     Placement::Counted { .. } => {
                         self.stage = Stage::BrokerIds;
@@ -103,7 +125,13 @@ impl CreateTopic {
                 self.place(brokers, era, entropy)
             }
             Stage::Exists => {
-                if found(outcome) {
+                let mut results = outcome.into_iter().map(|result| found(vec![result]));
+                let (is_present, is_marked) = (results.next() == Some(true), results.next() == Some(true));
+                if is_marked {
+                    let message = format!("Topic '{}' is marked for deletion.", self.topic);
+                    return refuse(KafkaError::TopicAlreadyExists, message);
+                }
+                if is_present {
                     return Err(self.already_exists());
                 }
                 if topic_name::has_collision_characters(self.topic.name()) {
@@ -169,11 +197,17 @@ impl CreateTopic {
     fn check_topic_exists(&mut self, era: &Era) -> Step {
         topic_name::validate_new(self.topic.name(), era)?;
         self.stage = Stage::Exists;
-        Ok(Next::Ask(vec![exists(topic_path(self.topic))]))
+        let reads_mark = self.of_request.is_some() && era.release.is_in(CHECKS_DELETION_MARK);
+        let mark = reads_mark.then(|| exists(format!("{DELETE_TOPICS}/{}", self.topic).into()));
+        Ok(Next::Ask([exists(topic_path(self.topic))].into_iter().chain(mark).collect()))
     }
 
     fn write_config(&mut self, era: &Era) -> Step {
         validate_assignment(&self.assignment, era)?;
+        if let Some(tiered_storage) = self.of_request {
+            validate_settings(&self.settings, era)?;
+            tiered_storage.check(&self.settings)?;
+        }
         let writing = WriteConfig::new(topic_config_path(self.topic), std::mem::take(&mut self.settings));
         let next = writing.ask();
         self.stage = Stage::Config(writing);

@@ -19,6 +19,19 @@ const MAX_REPLICAS: usize = 100;
 /// Whether -1 selects the default number of partitions or replicas, as it does from 2.4 on (KIP-464).
 const HAS_DEFAULTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 4, 0), true)];
 
+/// The error for a topic setting whose value is null.
+const NULL_SETTING: &[(Release, KafkaError)] =
+    &[(Release::FIRST, KafkaError::InvalidRequest), (Release::new(3, 3, 0), KafkaError::InvalidConfig)];
+
+/// Rejects a topic that has a setting whose value is null.
+pub(crate) fn check_null_settings(topic: &NewTopic, era: &Era) -> Result<(), OperatorError> {
+    if topic.null_settings.is_empty() {
+        return Ok(());
+    }
+    let error = era.release.look_up(NULL_SETTING).expect("the table has an entry for the first release");
+    refuse(*error, format!("Null value not supported for topic configs: {}", topic.null_settings.join(",")))
+}
+
 /// Returns the placement that a request asks for, with the defaults of `config` filled in.
 ///
 /// Partition numbers must be consecutive in every release, although Kafka accepts gaps up to 2.2.

@@ -1,7 +1,7 @@
 //! Helpers that the ZooKeeper tools share: step-by-step ZooKeeper operations, and Kafka's error messages.
 
 use crate::command::OperatorError;
-use crate::config::{BrokerConfig, ConfigError, ConfigProblem};
+use crate::config::{BrokerConfig, InvalidTopicConfig};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
@@ -116,31 +116,15 @@ pub(super) fn listed<T: ToString>(items: impl IntoIterator<Item = T>, separator:
 }
 
 /// Rejects topic settings that are invalid in this release (`LogConfig.validate`).
-pub(super) fn validate_settings(settings: &BTreeMap<String, String>, era: &Era) -> Result<(), OperatorError> {
+pub(super) fn validate_settings(
+    settings: &BTreeMap<String, String>,
+    era: &Era,
+) -> Result<(), InvalidTopicConfig> {
     if settings.is_empty() {
         return Ok(());
     }
-    let settings: Vec<(String, String)> =
-        settings.iter().map(|(name, value)| (name.clone(), value.clone())).collect();
-    BrokerConfig::new(era, BrokerId(0), &[])
-        .and_then(|broker| broker.topic_defaults.with(era, &settings))
-        .map(|_| ())
-        .map_err(|ConfigError { name, problem }| {
-            type Message = fn(&str) -> String;
-            const UNKNOWN: &[(Release, Message)] = &[
-                (Release::FIRST, |config_name| format!("Unknown Log configuration {config_name}.")),
-                (Release::new_0(11, 0, 0), |config_name| format!("Unknown topic config name: {config_name}")),
-            ];
-            let message = match problem {
-                ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => {
-                    era.release.look_up(UNKNOWN).expect("the table has an entry for the first release")(&name)
-                }
-                ConfigProblem::BadValue { given, expected } => {
-                    format!("Invalid value {given} for configuration {name}: expected {expected}")
-                }
-            };
-            OperatorError::new(KafkaError::InvalidConfig, message)
-        })
+    let broker = BrokerConfig::new(era, BrokerId(0), &[]).expect("the defaults of a release are valid");
+    broker.topic_defaults.validate(era, settings)
 }
 
 /// Writes a topic's config znode, and creates it if it does not exist (`setOrCreateEntityConfigs`).

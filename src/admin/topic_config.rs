@@ -15,7 +15,7 @@ use super::topic_name;
 use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
 use crate::common::znode::broker_entity;
-use crate::config::validate_throttle_rates;
+use crate::config::{InvalidTopicConfig, TieredStorage, validate_throttle_rates};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
@@ -41,6 +41,7 @@ pub(crate) struct AlterTopicConfig {
     /// The AlterConfigs or IncrementalAlterConfigs request, if a broker runs this command. `changes` is computed from
     /// the request once the current settings have been read.
     request: Option<ConfigAlteration>,
+    tiered_storage: TieredStorage,
 }
 
 #[derive(Clone, Debug)]
@@ -62,6 +63,7 @@ impl AlterTopicConfig {
             settings: BTreeMap::new(),
             stage: Stage::Begin,
             request: None,
+            tiered_storage: TieredStorage::Accepted,
         }
     }
 
@@ -74,6 +76,7 @@ impl AlterTopicConfig {
             settings: BTreeMap::new(),
             stage: Stage::Begin,
             request: None,
+            tiered_storage: TieredStorage::Accepted,
         }
     }
 
@@ -89,15 +92,16 @@ impl AlterTopicConfig {
             settings: BTreeMap::new(),
             stage: Stage::Begin,
             request: None,
+            tiered_storage: TieredStorage::Accepted,
         }
     }
 
-    pub fn of_request(request: ConfigAlteration) -> AlterTopicConfig {
+    pub fn of_request(request: ConfigAlteration, tiered_storage: TieredStorage) -> AlterTopicConfig {
         let tool = match request.resource {
             ConfigResource::Topic(topic) => AlterTopicConfig::new(topic, BTreeMap::new()),
             ConfigResource::Broker(broker) => AlterTopicConfig::of_broker(broker, BTreeMap::new()),
         };
-        AlterTopicConfig { request: Some(request), ..tool }
+        AlterTopicConfig { request: Some(request), tiered_storage, ..tool }
     }
 
     /// Returns the path of the entity's config znode.
@@ -132,7 +136,7 @@ impl AlterTopicConfig {
                     _ => BTreeMap::new(),
                 };
                 if let Some(request) = &self.request {
-                    self.changes = request.changes(&self.settings, era)?;
+                    self.changes = request.changes(&self.settings, era, true)?;
                 }
                 self.change()?;
                 if self.entity.starts_with("brokers/") {
@@ -152,10 +156,19 @@ impl AlterTopicConfig {
                 Ok(Next::Ask(vec![exists(topic_path(topic))]))
             }
             Stage::Exists(topic) => {
+                let (topic, is_request) = (*topic, self.request.is_some());
                 if !found(outcome) {
-                    return Err(no_such_topic(*topic, era));
+                    return Err(no_such_topic(topic, is_request, era));
                 }
-                validate_settings(&self.settings, era)?;
+                let checked = validate_settings(&self.settings, era);
+                checked.and_then(|()| self.tiered_storage.check(&self.settings)).map_err(|invalid| {
+                    match invalid {
+                        InvalidTopicConfig::Value(message) if is_request => {
+                            invalid_value(topic, &message, era)
+                        }
+                        invalid => invalid.into(),
+                    }
+                })?;
                 Ok(self.write())
             }
             Stage::Config(writing) => {
@@ -197,11 +210,24 @@ impl AlterTopicConfig {
     }
 }
 
+/// Returns the error with which a broker rejects an invalid value in a request (`ZkAdminManager.alterConfigs`).
+fn invalid_value(topic: Topic, message: &str, era: &Era) -> OperatorError {
+    const HAS_OWN_CODE: &[(Release, Release)] = &[(Release::new(3, 3, 0), Release::NEXT)];
+    let error =
+        if era.release.is_in(HAS_OWN_CODE) { KafkaError::InvalidConfig } else { KafkaError::InvalidRequest };
+    let resource = format!("ConfigResource(type=TOPIC, name='{topic}')");
+    OperatorError::new(error, format!("Invalid config value for resource {resource}: {message}"))
+}
+
 /// Returns the error for a topic that does not exist. It has a specific error code from 2.7 on (KAFKA-10033).
-fn no_such_topic(topic: Topic, era: &Era) -> OperatorError {
+fn no_such_topic(topic: Topic, is_request: bool, era: &Era) -> OperatorError {
     const HAS_CODE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 7, 0), true)];
     if era.release.look_up(HAS_CODE) == Some(&true) {
-        OperatorError::new(KafkaError::UnknownTopicOrPartition, format!("Topic '{topic}' does not exist."))
+        let subject = if is_request { "The topic" } else { "Topic" };
+        OperatorError::new(
+            KafkaError::UnknownTopicOrPartition,
+            format!("{subject} '{topic}' does not exist."),
+        )
     } else {
         failed(format!("Topic \"{topic}\" does not exist."))
     }

@@ -13,6 +13,9 @@ const MAX_LENGTH: usize = Topic::MAX_NAME_LENGTH;
 /// messages depends on this.
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
+/// The releases whose messages for an invalid name all begin with "Topic name is invalid".
+const HAS_COMMON_PREFIX: &[(Release, Release)] = &[(Release::new(3, 3, 2), Release::NEXT)];
+
 /// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
 /// and with KRaft. Kafka does so only from 3.3.2 on (KAFKA-14358). The simulator starts at 3.3.1, its first release
 /// with KRaft, because it does not model a topic that shares its directory with the metadata log.
@@ -46,6 +49,10 @@ pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
 /// # Errors
 /// INVALID_TOPIC_EXCEPTION, with the message of the release.
 pub fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
+    if era.release.is_in(HAS_COMMON_PREFIX) {
+        let refused = |defect| refuse(KafkaError::InvalidTopic, format!("Topic name is invalid: {defect}"));
+        return defect(name).map_or(Ok(()), refused);
+    }
     let in_clients = era.release.look_up(IN_CLIENTS) == Some(&true);
     let message = if name.is_empty() {
         if in_clients {
@@ -88,6 +95,23 @@ pub fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     refuse(KafkaError::InvalidTopic, message)
 }
 
+/// Returns what is wrong with a topic name (`Topic.detectInvalidTopic`).
+fn defect(name: &str) -> Option<String> {
+    if name.is_empty() {
+        Some("the empty string is not allowed".to_owned())
+    } else if matches!(name, "." | "..") {
+        Some(format!("'{name}' is not allowed"))
+    } else if name.encode_utf16().count() > MAX_LENGTH {
+        Some(format!("the length of '{name}' is longer than the max allowed length {MAX_LENGTH}"))
+    } else if !name.chars().all(Topic::is_legal_character) {
+        Some(format!(
+            "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+        ))
+    } else {
+        None
+    }
+}
+
 /// Whether a topic name contains `.` or `_`, which could make it collide with another topic in metric names.
 pub(crate) fn has_collision_characters(name: &str) -> bool {
     name.contains(['.', '_'])
@@ -120,6 +144,7 @@ mod tests {
         }
         assert_eq!(message("", "0.10.2").as_deref(), Some("topic name is illegal, can't be empty"));
         assert_eq!(message("", "0.11.0").as_deref(), Some("Topic name is illegal, it can't be empty"));
+        assert_eq!(message("..", "3.3.2").as_deref(), Some("Topic name is invalid: '..' is not allowed"));
         assert_eq!(message("..", "2.8").as_deref(), Some("Topic name cannot be \".\" or \"..\""));
         assert_eq!(
             message("a b", "2.8").as_deref(),

@@ -238,7 +238,8 @@ impl Broker {
                 env.reply(reply_to, Response::from(data.describe_producers(&complete.request)).in_form(form));
             }
             (Request::DescribeLogDirs(request), _) => {
-                env.reply(reply_to, data.replicas.describe_log_dirs(&request).into());
+                let response = data.replicas.describe_log_dirs(&request, env);
+                env.reply(reply_to, response.into());
             }
             (Request::DescribeAcls(_), _) => {
                 env.reply(reply_to, DescribeAclsResponse::without_authorizer().into())

@@ -211,10 +211,13 @@ pub(super) fn describe_topic_partitions(
     let DescribeTopicPartitionsRequest { mut topics, partition_limit, cursor } = request;
     let mut response = DescribeTopicPartitionsResponse::default();
     let is_listed = |name: &String| topics.is_empty() || topics.contains(name);
-    if cursor.as_ref().is_some_and(|(name, partition)| *partition < 0 || !is_listed(name)) {
-        let refused = |name| DescribedTopic { name, result: Err(KafkaError::InvalidRequest) };
-        response.topics = topics.into_iter().map(refused).collect();
-        return response;
+    let error = match &cursor {
+        Some((name, partition)) => (*partition < 0 || !is_listed(name)).then_some(KafkaError::InvalidRequest),
+        // Kafka takes the empty name for that of the missing cursor, and fails when it reads the cursor's partition.
+        None => topics.contains("").then_some(KafkaError::UnknownServerError),
+    };
+    if error.is_some() {
+        return DescribeTopicPartitionsResponse { error, ..response };
     }
     let ids: BTreeMap<&str, TopicId> =
         image.topic_ids.iter().map(|(topic, id)| (topic.name(), *id)).collect();

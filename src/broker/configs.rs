@@ -4,7 +4,7 @@
 //! reads and writes the config znodes itself. In both modes, the broker first validates a change of broker settings.
 //!
 //! A broker rejects a dynamic change that the simulation would not apply, so that DescribeConfigs never reports a value
-//! other than the one in use.
+//! other than the one in use. A request that only validates such a change succeeds, as in Kafka.
 
 use super::Broker;
 use super::apis::RequestContext;
@@ -100,20 +100,24 @@ impl Broker {
             let message = "AlterConfigs is only supported for topics, but resource type is BROKER";
             return refuse(KafkaError::InvalidRequest, message);
         }
-        of.map_or(Ok(()), |broker| self.data.check_own_id(broker))?;
+        if let Some(other) = of.filter(|broker| *broker != config.id) {
+            let message = format!("Unexpected broker id, expected {}, but received {other}", config.id);
+            return refuse(KafkaError::InvalidRequest, message);
+        }
         let dynamic = match &self.control {
             ZooKeeper(control) => control.dynamic_settings(config.id),
             KRaft(control) => control.image().dynamic_settings(config.id),
         };
         let stored = |broker: Option<BrokerId>| &dynamic[usize::from(broker.is_some())];
-        let changes = alteration.changes(stored(of), era)?;
+        let has_zookeeper = matches!(self.control, ZooKeeper(_));
+        let changes = alteration.changes(stored(of), era, has_zookeeper)?;
         validate_broker_changes(&changes, config, era)?;
         let set: Vec<_> =
             changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
         validate_broker_values(era, &set)
             .or_else(|error| refuse(KafkaError::InvalidRequest, error.to_string()))?;
-        let has_zookeeper = matches!(self.control, ZooKeeper(_));
         if let Some((name, _)) = set.iter().find(|(name, _)| needs_restart_in_simulation(name, has_zookeeper))
+            && !alteration.validate_only
         {
             let message =
                 format!("Trial does not simulate a dynamic change of {name}. Start the broker with it.");

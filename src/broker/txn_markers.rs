@@ -95,7 +95,12 @@ impl DataPlane {
             Ok(producers.collect())
         };
         let partitions = request.partitions.iter().map(|partition| (*partition, describe(partition)));
-        CompleteDescribeProducersResponse { partitions: partitions.collect() }
+        let topics = request.partitions.iter().map(|partition| partition.topic);
+        let unknown = topics.filter(|topic| self.replicas.metadata.partitions_of(*topic).is_none());
+        CompleteDescribeProducersResponse {
+            partitions: partitions.collect(),
+            unknown_topics: unknown.collect(),
+        }
     }
 
     fn write_marker(

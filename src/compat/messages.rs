@@ -50,7 +50,7 @@ impl FetchRequest {
         let is_consumer = self.replica.0 < 0;
         let mark =
             self.replica_epoch.take_if(|epoch| is_consumer && Some(*epoch) == FetchRequest::REAL_CLIENT);
-        CompleteFetchRequest { reads_last_stable_offset: mark.is_some(), ..CompleteFetchRequest::new(self) }
+        CompleteFetchRequest { is_from_real_client: mark.is_some(), ..CompleteFetchRequest::new(self) }
     }
 }
 

@@ -15,7 +15,11 @@
 use super::ConfigKind;
 use crate::era::{Release, ReleaseRange};
 use crate::messages::describe_configs::ConfigType;
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
+
+/// The releases that remove the repeated elements of a list, and have their own error for an empty one (KIP-1161).
+const CHECKS_LISTS: &[ReleaseRange] = &[(Release::new(4, 2, 0), Release::NEXT)];
 
 /// Settings that only the simulator has, in the format of the `.tsv` files that define Kafka's settings. They let a
 /// simulation start with a producer epoch or sequence number close to its maximum. A real cluster needs days or months
@@ -156,6 +160,19 @@ impl ValueType {
         }
     }
 
+    /// Returns whether `text` is a value of this type.
+    fn parses(self, text: &str) -> bool {
+        match self {
+            ValueType::Boolean => text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false"),
+            ValueType::Double => text.parse::<f64>().is_ok(),
+            ValueType::Text | ValueType::List => true,
+            ValueType::Short | ValueType::Int | ValueType::Long => {
+                let (least, most) = self.bounds().unwrap_or((i64::MIN, i64::MAX));
+                text.parse::<i64>().is_ok_and(|number| (least..=most).contains(&number))
+            }
+        }
+    }
+
     /// Returns the minimum and maximum of an integer type, and `None` for other types.
     fn bounds(self) -> Option<(i64, i64)> {
         match self {
@@ -210,6 +227,19 @@ impl Validator {
         let values =
             list.strip_prefix('[')?.strip_suffix(']')?.split(", ").filter(|value| !value.contains(':'));
         Some(Validator::OneOf { values: values.collect(), any_case })
+    }
+}
+
+/// Formats a number as Java's `Double.toString` does.
+fn java_double(number: f64) -> String {
+    let scientific = format!("{number:e}");
+    match scientific.split_once('e') {
+        Some((digits, exponent))
+            if !exponent.parse().is_ok_and(|exponent: i32| (-3..7).contains(&exponent)) =>
+        {
+            format!("{digits}{}E{exponent}", if digits.contains('.') { "" } else { ".0" })
+        }
+        _ => format!("{number:?}"),
     }
 }
 
@@ -328,16 +358,72 @@ impl Definition {
     pub fn accepts(&self, release: Release, text: &str) -> bool {
         let kind = self.type_in(release);
         let text = text.trim();
-        let fits = match kind {
-            ValueType::Boolean => text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false"),
-            ValueType::Double => text.parse::<f64>().is_ok(),
-            ValueType::Text | ValueType::List => true,
-            ValueType::Short | ValueType::Int | ValueType::Long => {
-                let (least, most) = kind.bounds().unwrap_or((i64::MIN, i64::MAX));
-                text.parse::<i64>().is_ok_and(|number| (least..=most).contains(&number))
+        kind.parses(text) && self.validators.at(release).is_none_or(|validator| validator.accepts(kind, text))
+    }
+
+    /// Returns why Kafka rejects `text` as a value, in the words of its `ConfigException`.
+    pub(super) fn objection(&self, release: Release, text: &str) -> Option<String> {
+        let (kind, name) = (self.type_in(release), self.name);
+        let invalid =
+            |value: &str, why: &str| format!("Invalid value {value} for configuration {name}: {why}");
+        if !kind.parses(text.trim()) {
+            return Some(match kind {
+                ValueType::Boolean => invalid(text, "Expected value to be either true or false"),
+                _ => invalid(text, &format!("Not a number of type {}", format!("{kind:?}").to_uppercase())),
+            });
+        }
+        let text = text.trim();
+        let validator = self.validators.at(release).filter(|validator| !validator.accepts(kind, text))?;
+        let parsed = self.normalized(release, text);
+        Some(match validator {
+            Validator::NotEmpty => invalid(text, "String must be non-empty"),
+            Validator::Range { least: Some(least), .. } if !in_range(kind, text, Some(least), None) => {
+                invalid(&parsed, &format!("Value must be at least {least}"))
             }
-        };
-        fits && self.validators.at(release).is_none_or(|validator| validator.accepts(kind, text))
+            Validator::Range { most, .. } => {
+                invalid(&parsed, &format!("Value must be no more than {}", most.unwrap_or_default()))
+            }
+            Validator::RangeOr(least, most, besides) => {
+                invalid(&parsed, &format!("Value must be between {least} and {most} or equal to {besides}"))
+            }
+            Validator::OneOf { values, .. } => {
+                let mut elements = text.split(',').map(str::trim).filter(|_| kind == ValueType::List);
+                match elements.find(|element| !validator.accepts(ValueType::Text, element)) {
+                    Some("") if release.is_in(CHECKS_LISTS) => {
+                        format!("Configuration '{name}' values must not be empty.")
+                    }
+                    wrong => invalid(
+                        wrong.unwrap_or(text),
+                        &format!("String must be one of: {}", values.join(", ")),
+                    ),
+                }
+            }
+        })
+    }
+
+    /// Returns a value as Kafka prints it after parsing it (`ConfigDef.convertToString`).
+    pub(super) fn normalized(&self, release: Release, text: &str) -> String {
+        let text = text.trim();
+        match self.type_in(release) {
+            ValueType::Boolean => text.to_ascii_lowercase(),
+            ValueType::Short | ValueType::Int | ValueType::Long => {
+                text.parse::<i64>().map_or_else(|_| text.to_owned(), |number| number.to_string())
+            }
+            ValueType::Double => text.parse().map_or_else(|_| text.to_owned(), java_double),
+            ValueType::List => {
+                // The lists of throttled replicas have a validator of their own, which keeps repeated elements.
+                let keeps_repeats = !release.is_in(CHECKS_LISTS) || self.lists_replicas();
+                let mut seen = BTreeSet::new();
+                let elements = text.split(',').map(str::trim).filter(|it| keeps_repeats || seen.insert(*it));
+                elements.collect::<Vec<_>>().join(",")
+            }
+            ValueType::Text => text.to_owned(),
+        }
+    }
+
+    /// Returns whether the setting is a list of throttled replicas.
+    pub(super) fn lists_replicas(&self) -> bool {
+        self.name.ends_with(".throttled.replicas")
     }
 
     /// Describes the valid values in a release that has the setting, for example `a whole number of at least 0`.
@@ -468,6 +554,22 @@ mod tests {
         assert!(
             ratio.accepts(release, "0.25") && !ratio.accepts(release, "1.5") && !ratio.accepts(release, "x")
         );
+    }
+
+    #[test]
+    fn values_are_printed_as_kafka_prints_them() {
+        for (name, release, given, printed) in [
+            ("min.cleanable.dirty.ratio", "4.4", "0.50", "0.5"),
+            ("min.cleanable.dirty.ratio", "4.4", "1", "1.0"),
+            ("min.cleanable.dirty.ratio", "4.4", "0.0001", "1.0E-4"),
+            ("retention.ms", "4.4", " +5", "5"),
+            ("cleanup.policy", "4.4", "delete, delete", "delete"),
+            ("cleanup.policy", "3.9", "delete, delete", "delete,delete"),
+            ("leader.replication.throttled.replicas", "4.4", "0:1,0:1", "0:1,0:1"),
+        ] {
+            let release = Release::parse(release).expect("a release");
+            assert_eq!(setting(ConfigKind::Topic, name).normalized(release, given), printed);
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@
 use super::dynamic::broker_setting_for;
 use super::{
     BrokerConfig, ConfigKind, DefaultValue, Definition, Reconfiguration, StoredSettings, TopicConfig,
-    has_dynamic_broker_settings, names, parse_number, reconfiguration,
+    has_dynamic_broker_settings, names, reconfiguration,
 };
 use crate::era::Era;
 use crate::messages::describe_configs::{ConfigEntry, ConfigSource, ConfigSynonym, ConfigType};
@@ -27,6 +27,7 @@ const INTERNAL_PREFIXES: &[&str] = &["internal.", "unstable."];
 /// The current settings of one broker, by source.
 pub(crate) struct ConfigDescriber<'a> {
     era: &'a Era,
+    is_kraft: bool,
     /// The broker's dynamic settings, the cluster-wide dynamic defaults and the static settings, in this order.
     sources: [(ConfigSource, StoredSettings); 3],
     /// The config that the broker uses for a topic without overrides.
@@ -56,7 +57,7 @@ impl<'a> ConfigDescriber<'a> {
             (ConfigSource::StaticBroker, fixed),
         ];
         let topic_defaults = topic_defaults.for_topic(era, era.rules.timestamp_limit, &[]);
-        ConfigDescriber { era, sources, topic_defaults }
+        ConfigDescriber { era, is_kraft, sources, topic_defaults }
     }
 
     /// Adds a static broker setting that is derived from how the broker was started, such as `process.roles`.
@@ -68,7 +69,10 @@ impl<'a> ConfigDescriber<'a> {
     pub fn topic(&self, own: &StoredSettings) -> Vec<ConfigEntry> {
         let entry = |name: &str| {
             let config_type = self.type_of(ConfigKind::Topic, name);
-            let of_topic = own.get(name).map(|value| synonym(name, value, ConfigSource::Topic, config_type));
+            let normalized = |value: &str| self.normalized(ConfigKind::Topic, name, value);
+            let of_topic = own
+                .get(name)
+                .map(|value| synonym(name, &normalized(value), ConfigSource::Topic, config_type));
             let of_broker = broker_setting_for(name, self.era).map(|name| self.synonyms(name, config_type));
             let synonyms: Vec<_> = of_topic.into_iter().chain(of_broker.into_iter().flatten()).collect();
             let value = own
@@ -77,9 +81,22 @@ impl<'a> ConfigDescriber<'a> {
                 .or_else(|| self.default_duration(name))
                 .or_else(|| synonyms.first()?.value.clone())
                 .or_else(|| self.default_of(ConfigKind::Topic, name));
-            config_entry(name, value, config_type, false, synonyms)
+            config_entry(name, value.as_deref().map(normalized), config_type, false, synonyms)
         };
         self.listed(ConfigKind::Topic, own.keys()).into_iter().map(entry).collect()
+    }
+
+    /// Lists the settings of a new topic for a CreateTopics response. A KRaft controller repeats the overrides as they
+    /// were given.
+    pub fn new_topic(&self, own: &StoredSettings) -> Vec<ConfigEntry> {
+        let mut entries = self.topic(own);
+        for entry in &mut entries {
+            entry.synonyms = Vec::new();
+            if let Some(given) = own.get(&entry.name).filter(|_| self.is_kraft) {
+                entry.value = Some(given.clone());
+            }
+        }
+        entries
     }
 
     /// Lists the settings of the broker.
@@ -87,7 +104,8 @@ impl<'a> ConfigDescriber<'a> {
         let entry = |name: &str| {
             let config_type = self.type_of(ConfigKind::Broker, name);
             let synonyms = self.synonyms(name, config_type);
-            let value = synonyms.first().and_then(|first| first.value.clone());
+            let value = synonyms.first().and_then(|first| first.value.as_deref());
+            let value = value.map(|value| self.normalized(ConfigKind::Broker, name, value));
             config_entry(name, value, config_type, self.is_read_only(name), synonyms)
         };
         let set = self.sources.iter().flat_map(|(_, settings)| settings.keys());
@@ -100,7 +118,8 @@ impl<'a> ConfigDescriber<'a> {
         let entry = |(name, value): (&String, &String)| {
             let config_type = self.type_of(ConfigKind::Broker, name);
             let synonyms = vec![synonym(name, value, *source, config_type)];
-            config_entry(name, Some(value.clone()), config_type, self.is_read_only(name), synonyms)
+            let value = self.normalized(ConfigKind::Broker, name, value);
+            config_entry(name, Some(value), config_type, self.is_read_only(name), synonyms)
         };
         settings.iter().map(entry).collect()
     }
@@ -163,6 +182,11 @@ impl<'a> ConfigDescriber<'a> {
         definition.map_or(ConfigType::Unknown, |definition| definition.config_type_in(self.era.release))
     }
 
+    fn normalized(&self, kind: ConfigKind, name: &str, value: &str) -> String {
+        let definition = Definition::find(kind, name);
+        definition.map_or_else(|| value.trim().to_owned(), |it| it.normalized(self.era.release, value))
+    }
+
     fn is_read_only(&self, name: &str) -> bool {
         !has_dynamic_broker_settings(self.era) || reconfiguration(name) == Reconfiguration::Refused
     }
@@ -180,19 +204,7 @@ fn config_entry(
     read_only: bool,
     synonyms: Vec<ConfigSynonym>,
 ) -> ConfigEntry {
-    let value = value.filter(|_| !config_type.is_sensitive()).map(|value| normalized(&value, config_type));
+    let value = value.filter(|_| !config_type.is_sensitive());
     let source = synonyms.first().map_or(ConfigSource::Default, |first| first.source);
     ConfigEntry { name: name.to_owned(), value, source, config_type, read_only, synonyms }
-}
-
-/// Returns a value as Kafka prints it after parsing it (`ConfigDef.convertToString`).
-fn normalized(value: &str, config_type: ConfigType) -> String {
-    match config_type {
-        ConfigType::Boolean => value.trim().to_ascii_lowercase(),
-        ConfigType::List => value.split(',').map(str::trim).collect::<Vec<_>>().join(","),
-        ConfigType::Short | ConfigType::Int | ConfigType::Long => {
-            parse_number::<i64>(value).map_or_else(|| value.to_owned(), |number| number.to_string())
-        }
-        _ => value.trim().to_owned(),
-    }
 }

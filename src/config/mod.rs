@@ -33,6 +33,7 @@ mod quota;
 mod threads;
 mod throttle;
 mod topic;
+mod topic_validation;
 mod transaction;
 mod values;
 
@@ -56,6 +57,7 @@ pub use threads::ThreadConfig;
 pub(crate) use throttle::validate_throttle_rates;
 pub use throttle::{ThrottleSide, ThrottledReplicas};
 pub use topic::{CleanupPolicy, TopicConfig};
+pub(crate) use topic_validation::{InvalidTopicConfig, TieredStorage};
 pub use transaction::TransactionConfig;
 pub(crate) use values::{parse_boolean, parse_number};
 

@@ -72,7 +72,8 @@ pub enum ThrottledReplicas {
 impl ThrottledReplicas {
     /// Parses `*` or a list such as `0:1,0:2` (`ThrottledReplicaListValidator`). Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<ThrottledReplicas> {
-        if text.trim() == "*" {
+        let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
+        if entries.clone().eq(["*"]) {
             return Some(ThrottledReplicas::All);
         }
         let number =
@@ -81,7 +82,6 @@ impl ThrottledReplicas {
             let (partition, broker) = entry.split_once(':')?;
             Some((number(partition)?, BrokerId(number(broker)?)))
         };
-        let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
         let replicas: Arc<[_]> = entries.map(replica).collect::<Option<_>>()?;
         Some(if replicas.is_empty() { ThrottledReplicas::None } else { ThrottledReplicas::Listed(replicas) })
     }

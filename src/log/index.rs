@@ -110,6 +110,22 @@ impl OffsetIndex {
         Ok(at_or_below.last().map_or(0, |(_, position)| position as u32))
     }
 
+    /// Returns the relative offset in the first entry whose byte position is at or above `position`.
+    pub(super) fn first_from(&self, position: u64, disk: &mut dyn Disk) -> Result<Option<i32>, DiskError> {
+        let (mut low, mut high, mut found) = (0, self.entries, None);
+        while low < high {
+            let middle = low.midpoint(high);
+            let entry = disk.read(self.file, middle * OFFSET_ENTRY, OFFSET_ENTRY as usize)?;
+            let (relative, at) = int(&entry, 0).zip(int(&entry, 4)).ok_or(DiskError::Io)?;
+            if u64::from(at as u32) < position {
+                low = middle + 1;
+            } else {
+                (high, found) = (middle, Some(relative));
+            }
+        }
+        Ok(found)
+    }
+
     /// Truncates the offset index: removes the entries for offsets at or above `relative`, which is an offset relative
     /// to the segment's base offset.
     ///

@@ -70,6 +70,17 @@ impl PartitionLog {
         if info.last_offset >= limit || opens_a_segment { 0 } else { left.min(u64::from(info.size)) }
     }
 
+    /// Returns an offset above all batches within `size` bytes of the batch that contains `from`: that of the next entry
+    /// in the offset index, or else the end of the segment (`LogSegment.fetchUpperBoundOffset`).
+    pub(crate) fn upper_bound_of_read(&self, from: Offset, size: u64, disk: &mut dyn Disk) -> Offset {
+        let first = self.batches.find(from);
+        let Some(info) = self.batches.infos().get(first) else { return self.end };
+        let (segment, next) = self.segment_of(info.base_offset);
+        let entry = segment.offset_index.first_from(u64::from(self.batches.position(first)) + size, disk);
+        // The end of the segment is a valid bound if the index cannot be read.
+        entry.ok().flatten().map_or(next.unwrap_or(self.end), |relative| segment.base + i64::from(relative))
+    }
+
     /// Returns the segment that contains the batch with this base offset. Also returns the base offset of the following
     /// segment, or `None` if the batch is in the active segment.
     pub(super) fn segment_of(&self, base_offset: Offset) -> (&Segment, Option<Offset>) {

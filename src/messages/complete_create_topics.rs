@@ -33,6 +33,10 @@ pub struct NewTopic {
     pub assignment: BTreeMap<i32, Vec<BrokerId>>,
     /// The topic's configuration, as a map from Kafka's config names to values.
     pub settings: BTreeMap<String, String>,
+    /// The names of the settings whose value is null, which is invalid.
+    pub(crate) null_settings: Vec<String>,
+    /// The first partition that the assignment lists twice, which is invalid with KRaft.
+    pub(crate) repeated_partition: Option<i32>,
 }
 
 /// The response to a real client's CreateTopics request.
@@ -62,7 +66,14 @@ pub struct CreatedTopic {
 impl NewTopic {
     /// Creates a topic without an assignment and without settings.
     pub fn new(partitions: i32, replication_factor: i16) -> NewTopic {
-        NewTopic { partitions, replication_factor, assignment: BTreeMap::new(), settings: BTreeMap::new() }
+        NewTopic {
+            partitions,
+            replication_factor,
+            assignment: BTreeMap::new(),
+            settings: BTreeMap::new(),
+            null_settings: Vec::new(),
+            repeated_partition: None,
+        }
     }
 }
 
@@ -78,8 +89,7 @@ impl CompleteCreateTopicsResponse {
     /// Fills in the settings of each created topic in the response, as DescribeConfigs would list them.
     pub(crate) fn list_configs(&mut self, describer: &ConfigDescriber<'_>) {
         for created in self.topics.values_mut().flatten() {
-            created.configs = describer.topic(&created.overrides);
-            created.configs.iter_mut().for_each(|entry| entry.synonyms = Vec::new());
+            created.configs = describer.new_topic(&created.overrides);
         }
     }
 

@@ -2,8 +2,9 @@
 
 use super::describe_producers::{DescribeProducersRequest, ProducerState};
 use crate::error::KafkaError;
-use crate::ids::TopicPartition;
+use crate::ids::{Topic, TopicPartition};
 use crate::time::Timestamp;
+use std::collections::BTreeSet;
 
 /// The active producers of a partition, each with the timestamp of its last batch or transaction marker.
 pub type ActiveProducers = Vec<(ProducerState, Timestamp)>;
@@ -22,6 +23,8 @@ pub struct CompleteDescribeProducersRequest {
 pub struct CompleteDescribeProducersResponse {
     /// For each partition, the active producers, or an error.
     pub partitions: Vec<(TopicPartition, Result<ActiveProducers, KafkaError>)>,
+    /// The topics of the request that the broker does not know. Their errors have a message.
+    pub unknown_topics: BTreeSet<Topic>,
 }
 
 impl CompleteDescribeProducersRequest {

@@ -1,8 +1,7 @@
 //! DescribeLogDirs (API key 35, since 1.0, KIP-113): an admin client lists a broker's log directories, and the size of
 //! the logs in them.
-//!
-//! Left out: the total and the usable size of a directory's volume.
 
+use crate::disk::Space;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::TopicPartition;
@@ -52,6 +51,8 @@ pub struct DescribedLogDir {
     pub logs: Result<Vec<DescribedLog>, KafkaError>,
     /// Whether the directory gets no new replicas (`cordoned.log.dirs`).
     pub is_cordoned: bool,
+    /// The size of the directory's volume, unless the directory is offline.
+    pub(crate) space: Option<Space>,
 }
 
 /// A DescribeLogDirs response.

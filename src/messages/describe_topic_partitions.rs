@@ -35,6 +35,8 @@ pub struct DescribeTopicPartitionsResponse {
     pub topics: Vec<DescribedTopic>,
     /// The start of the next page, if there is one.
     pub next_cursor: Option<Cursor>,
+    /// The error of the whole request. The response then has no topics.
+    pub error: Option<KafkaError>,
 }
 
 /// A topic in a DescribeTopicPartitions response.

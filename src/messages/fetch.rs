@@ -157,6 +157,12 @@ pub struct FetchResponse {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub codes: ErrorCodes,
+    /// For a real client with `read_committed`, the partitions whose first batch did not fit into the response. They
+    /// have no list of aborted transactions.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub withheld: Vec<TopicPartition>,
 }
 
 /// One partition of a fetch response.
@@ -297,6 +303,7 @@ impl FetchResponse {
             cut_off: 0,
             throttle_time: Micros::ZERO,
             codes: ErrorCodes::NONE,
+            withheld: Vec::new(),
         }
     }
 

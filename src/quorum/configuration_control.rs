@@ -8,7 +8,7 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::config_alteration::{Changes, ConfigAlteration, validate_broker_changes};
 use crate::command::refuse;
 use crate::common::client_quota::ClientQuota;
-use crate::config::{Reconfiguration, reconfiguration};
+use crate::config::{Reconfiguration, StoredSettings, TieredStorage, reconfiguration};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::Request;
@@ -57,36 +57,39 @@ fn deleted_broker_settings(request: &Request) -> Changes {
 
 impl QuorumController {
     /// Handles AlterConfigs and IncrementalAlterConfigs.
-    pub(super) fn alter_configs(&self, request: Request) -> ControllerResult {
+    pub(super) fn alter_configs(&self, request: Request, is_real_client: bool) -> ControllerResult {
         let deleted = deleted_broker_settings(&request);
         let alteration = ConfigAlteration::of(request);
         let changed = alteration
-            .changes(&self.state.stored_settings(alteration.resource), &self.era)
+            .changes(&self.state.stored_settings(alteration.resource), &self.era, false)
             .and_then(|changes| {
-                self.change_resource(alteration.resource, &changes.into_iter().chain(deleted).collect())
+                let changes = changes.into_iter().chain(deleted).collect();
+                self.change_resource(alteration.resource, &changes, is_real_client)
             })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
         decide(changed, |outcome| alteration.response(outcome))
     }
 
-    fn change_resource(&self, resource: ConfigResource, changes: &Changes) -> Outcome {
+    fn change_resource(&self, resource: ConfigResource, changes: &Changes, is_real_client: bool) -> Outcome {
         match resource {
             ConfigResource::Topic(topic) => {
-                self.find(topic).and_then(|_| self.change_settings(topic, changes))
+                let records = self.change_settings(topic, changes, is_real_client)?;
+                self.find(topic, || format!("The topic '{topic}' does not exist.")).map(|_| records)
             }
             ConfigResource::Broker(broker) => self.reconfigure(broker, changes),
         }
     }
 
     /// Validates changes to the configuration of a new or existing topic, and returns the records for them.
-    pub(super) fn change_settings(&self, topic: Topic, changes: &Changes) -> Outcome {
+    pub(super) fn change_settings(&self, topic: Topic, changes: &Changes, is_real_client: bool) -> Outcome {
         let own = self.state.topic_settings(topic);
         let kept = own.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
         let changed = changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
-        let all: Vec<(String, String)> =
+        let all: StoredSettings =
             kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect();
-        if let Err(error) = self.config.topic_defaults.with(&self.era, &all) {
-            return refuse(KafkaError::InvalidConfig, error.to_string());
+        self.config.topic_defaults.validate(&self.era, &all)?;
+        if is_real_client {
+            TieredStorage::of(&self.config, &self.era).check(&all)?;
         }
         let (mut records, mut forgotten) = (Vec::new(), Vec::new());
         for (name, value) in changes {

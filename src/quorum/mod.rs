@@ -356,8 +356,8 @@ impl QuorumController {
         if is_oversized {
             return self.on_oversized(reply_to, api, raft, env);
         }
-        // The limit on the partitions of a cluster applies only to real clients, which send the complete form.
-        let is_limited = form == Form::Complete;
+        // Some checks apply only to real clients, which send the complete form.
+        let is_real_client = form == Form::Complete;
         let decision = match request {
             Request::ControllerRegistration(request) => {
                 let answer = self.on_registration(request, raft, env);
@@ -369,11 +369,11 @@ impl QuorumController {
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),
             Request::AssignReplicasToDirs(request) => self.assign_directories(&request),
-            Request::CompleteCreateTopics(request) => self.create_topics(request, is_limited, env),
+            Request::CompleteCreateTopics(request) => self.create_topics(request, is_real_client, env),
             Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
-            Request::CompleteCreatePartitions(request) => self.add_partitions(request, is_limited, env),
+            Request::CompleteCreatePartitions(request) => self.add_partitions(request, is_real_client, env),
             request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
-                self.alter_configs(request)
+                self.alter_configs(request, is_real_client)
             }
             Request::CompleteElectLeaders(request) => self.elect_leaders(request),
             Request::CompleteAlterPartitionReassignments(request) => self.alter_reassignments(&request),

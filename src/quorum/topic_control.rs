@@ -11,6 +11,7 @@ use crate::messages::Response;
 use crate::messages::complete_alter_partition_reassignments::{
     CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse,
 };
+use crate::messages::complete_create_topics::NewTopic;
 use crate::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
 use crate::messages::create_partitions::CreatePartitionsRequest;
 use crate::messages::list_partition_reassignments::{
@@ -20,7 +21,9 @@ use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, TopicRecord};
 use crate::node::{Env, Purpose};
-use std::collections::BTreeMap;
+
+/// The default message of UNKNOWN_TOPIC_OR_PARTITION.
+pub(super) const NO_SUCH_TOPIC: &str = "This server does not host this topic-partition.";
 
 /// The records to write for a request, or the error that rejects it.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
@@ -54,16 +57,42 @@ impl QuorumController {
         Ok(())
     }
 
-    /// Returns the records that create a topic whose name has been checked.
+    /// Checks the counts or the replica assignment of a new topic.
+    pub(super) fn check_replicas(&self, topic: &NewTopic) -> Result<(), OperatorError> {
+        let Some(first) = topic.assignment.values().next() else {
+            if topic.replication_factor < -1 || topic.replication_factor == 0 {
+                let message = "Replication factor must be larger than 0, or -1 to use the default value.";
+                return refuse(KafkaError::InvalidReplicationFactor, message);
+            }
+            return Ok(());
+        };
+        let counts = [
+            (i32::from(topic.replication_factor), "replication factor"),
+            (topic.partitions, "numPartitions"),
+        ];
+        if let Some((_, name)) = counts.into_iter().find(|(count, _)| *count != -1) {
+            let message =
+                format!("A manual partition assignment was specified, but {name} was not set to -1.");
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        topic
+            .assignment
+            .values()
+            .try_for_each(|replicas| self.validate_assignment(replicas, Some(first.len())))?;
+        topic.repeated_partition.map_or(Ok(()), |partition| {
+            let message = format!("Found multiple manual partition assignments for partition {partition}");
+            refuse(KafkaError::InvalidReplicaAssignment, message)
+        })
+    }
+
+    /// Returns the records that create a topic whose name has been checked. `settings` has the records of its settings.
     pub(super) fn new_topic(
         &self,
         topic: Topic,
         placement: Placement,
-        settings: BTreeMap<String, String>,
+        settings: Vec<MetadataRecord>,
         env: &mut Env<'_>,
     ) -> Outcome {
-        let changes = settings.into_iter().map(|(name, value)| (name, Some(value))).collect();
-        let settings = self.change_settings(topic, &changes)?;
         let assignment = match placement {
             Placement::Assigned(given) => given.into_values().map(|assigned| assigned.replicas).collect(),
             Placement::Counted { partitions, .. } if partitions <= 0 => {
@@ -139,14 +168,16 @@ impl QuorumController {
         if replicas.is_empty() {
             return refuse(error, "The manual partition assignment includes an empty replica list.");
         }
-        for (index, replica) in replicas.iter().enumerate() {
+        let mut sorted = replicas.to_vec();
+        sorted.sort_unstable();
+        for (index, replica) in sorted.iter().enumerate() {
             if !self.state.brokers.contains_key(replica) {
                 let message = format!(
                     "The manual partition assignment includes broker {replica}, but no such broker is registered."
                 );
                 return refuse(error, message);
             }
-            if replicas[..index].contains(replica) {
+            if sorted[..index].last() == Some(replica) {
                 let message =
                     format!("The manual partition assignment includes the broker {replica} more than once.");
                 return refuse(error, message);
@@ -164,25 +195,26 @@ impl QuorumController {
         }
     }
 
-    pub(super) fn find(&self, topic: Topic) -> Result<TopicId, OperatorError> {
-        match self.state.topic_ids.get(&topic) {
-            Some(id) => Ok(*id),
-            None => {
-                let message = "This server does not host this topic-partition.";
-                refuse(KafkaError::UnknownTopicOrPartition, message)
-            }
-        }
+    /// Returns the id of a topic, or UNKNOWN_TOPIC_OR_PARTITION with the API's `message`.
+    pub(super) fn find(
+        &self,
+        topic: Topic,
+        message: impl FnOnce() -> String,
+    ) -> Result<TopicId, OperatorError> {
+        let id = self.state.topic_ids.get(&topic).copied();
+        id.ok_or_else(|| OperatorError::new(KafkaError::UnknownTopicOrPartition, message()))
     }
 
     /// Returns the number of partitions that the controller has to place for a CreatePartitions request.
     pub(super) fn partitions_to_place(&self, request: &CreatePartitionsRequest) -> usize {
-        let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
+        let existing =
+            self.state.topic_ids.get(&request.topic).map(|id| self.state.topics[id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);
-        existing.ok().filter(|_| request.assignment.is_none()).map_or(0, |has| wanted.saturating_sub(has))
+        existing.filter(|_| request.assignment.is_none()).map_or(0, |has| wanted.saturating_sub(has))
     }
 
     pub(super) fn more_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Outcome {
-        let id = self.find(request.topic)?;
+        let id = self.find(request.topic, || NO_SUCH_TOPIC.to_owned())?;
         let existing = &self.state.topics[&id].partitions;
         let (current_count, new_count) = (existing.len() as i32, request.count);
         if new_count == current_count {
@@ -228,6 +260,7 @@ impl QuorumController {
     }
 
     fn elect(&self, partition: TopicPartition, election: Election) -> Result<MetadataRecord, OperatorError> {
+        let id = self.find(partition.topic, || format!("No such topic as {}", partition.topic))?;
         let Some(state) = self.state.partition(partition) else {
             let message = format!("No such partition as {partition}");
             return refuse(KafkaError::UnknownTopicOrPartition, message);
@@ -240,7 +273,6 @@ impl QuorumController {
             let message = "Leader election not needed for topic partition.";
             return refuse(KafkaError::ElectionNotNeeded, message);
         }
-        let id = self.state.topic_ids[&partition.topic];
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let record = self.change((id, partition), PartitionChange::of(state), Some(election), &is_active);
         record.map_or_else(|| refuse(unavailable, "The preferred leader was not available."), Ok)
@@ -283,11 +315,12 @@ impl QuorumController {
         target: Option<&[BrokerId]>,
         allow_replication_factor_change: bool,
     ) -> Result<Option<MetadataRecord>, OperatorError> {
-        let id = self.find(partition.topic)?;
+        let TopicPartition { topic, partition: number } = partition;
+        let id = self.find(topic, || format!("Unable to find a topic named {topic}."))?;
         let Some(state) = self.state.partition(partition) else {
             return refuse(
                 KafkaError::UnknownTopicOrPartition,
-                format!("Unable to find partition {partition}."),
+                format!("Unable to find partition {topic}:{number}."),
             );
         };
         let mut change = PartitionChange::of(state);
@@ -333,7 +366,7 @@ impl QuorumController {
                 }
                 if change.isr.is_empty() {
                     let message = format!(
-                        "Unable to revert partition assignment for {partition} because it would require an unclean leader election."
+                        "Unable to revert partition assignment for {topic}:{number} because it would require an unclean leader election."
                     );
                     return refuse(KafkaError::InvalidReplicaAssignment, message);
                 }

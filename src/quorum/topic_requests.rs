@@ -2,6 +2,7 @@
 //!
 //! Each topic succeeds or fails alone. The records of all successful topics are written as one batch.
 
+use super::topic_control::NO_SUCH_TOPIC;
 use super::{ControllerResult, QuorumController};
 use crate::admin::{new_topic, topic_name};
 
@@ -36,21 +37,25 @@ impl QuorumController {
         counts.fold(0, usize::saturating_add) >= MAX_RECORDS
     }
 
-    /// Handles CreateTopics. If `is_limited` is true, the cluster must stay within [`new_topic::MAX_PARTITIONS`].
+    /// Handles CreateTopics. A real client must keep the cluster within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn create_topics(
         &self,
         request: CompleteCreateTopicsRequest,
-        is_limited: bool,
+        is_real_client: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
             topic_name::check_not_reserved(topic.name(), &self.era)?;
             self.check_new_name(topic)?;
+            new_topic::check_null_settings(&new, &self.era)?;
+            let changes = new.settings.iter().map(|(name, value)| (name.clone(), Some(value.clone())));
+            let settings = self.change_settings(topic, &changes.collect(), is_real_client)?;
+            self.check_replicas(&new)?;
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
-            let own = self.new_topic(topic, placement, new.settings, env)?;
-            if is_limited {
+            let own = self.new_topic(topic, placement, settings, env)?;
+            if is_real_client {
                 new_topic::check_partition_limit(existing, added)?;
             }
             existing += added;
@@ -74,7 +79,7 @@ impl QuorumController {
                 return Err(ApiError::topic_deletion_disabled());
             }
             let (topic, topic_id) = match key {
-                TopicKey::Name(topic) => (topic, self.find(topic)?),
+                TopicKey::Name(topic) => (topic, self.find(topic, || NO_SUCH_TOPIC.to_owned())?),
                 TopicKey::Id(id) => (self.state.topics.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?.name, id),
             };
             if request.topics.contains(&TopicKey::Name(topic))
@@ -96,17 +101,17 @@ impl QuorumController {
         counts.fold(0, usize::saturating_add) > MAX_RECORDS
     }
 
-    /// Handles CreatePartitions. If `is_limited` is true, the cluster must stay within [`new_topic::MAX_PARTITIONS`].
+    /// Handles CreatePartitions. A real client must keep the cluster within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn add_partitions(
         &self,
         request: CompleteCreatePartitionsRequest,
-        is_limited: bool,
+        is_real_client: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut add = |more: CreatePartitionsRequest| -> Result<(), ApiError> {
             let own = self.more_partitions(more, env)?;
-            if is_limited {
+            if is_real_client {
                 new_topic::check_partition_limit(existing, own.len())?;
             }
             existing += own.len();

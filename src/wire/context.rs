@@ -21,6 +21,7 @@ pub(crate) struct Cluster {
     /// The rack of each broker, as the latest response has given it.
     racks: BTreeMap<BrokerId, Option<Arc<str>>>,
     pub is_memory_full: bool,
+    pub has_zookeeper: bool,
     names: BTreeSet<&'static str>,
     /// The topic name for each topic id that was sent in a response. Clients learn topic ids only from responses, so
     /// they can know no other ids.
@@ -120,6 +121,11 @@ impl Context<'_> {
 
     pub fn rack(&self, broker: BrokerId) -> Option<Arc<str>> {
         self.cluster.racks.get(&broker)?.clone()
+    }
+
+    /// Returns whether the cluster uses ZooKeeper instead of KRaft.
+    pub fn has_zookeeper(&self) -> bool {
+        self.cluster.has_zookeeper
     }
 
     /// Returns whether the process has reached its memory limit, so that new records and partitions must be refused.

@@ -54,6 +54,11 @@ impl Translator {
         Translator { cluster, last_errors: Vec::new() }
     }
 
+    /// Sets whether the cluster uses ZooKeeper. The two kinds of controller reject malformed requests differently.
+    pub fn set_has_zookeeper(&mut self, has_zookeeper: bool) {
+        self.cluster.has_zookeeper = has_zookeeper;
+    }
+
     /// Sets whether the process has reached its memory limit. While it has, new records and partitions are refused.
     pub fn set_memory_full(&mut self, is_full: bool) {
         self.cluster.is_memory_full = is_full;

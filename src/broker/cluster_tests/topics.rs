@@ -136,6 +136,55 @@ fn topics_are_created_enlarged_and_deleted_with_both_control_planes() {
     create_enlarge_and_delete(Client { network: &mut kraft::Cluster::new("4.3").network, broker: 2 });
 }
 
+/// Returns the error messages for topics that each have several mistakes. The topic `a` exists.
+fn first_mistakes<N: Node>(mut client: Client<'_, N>) -> Vec<String> {
+    client.create(creation(&[("a", NewTopic::new(1, 1))]));
+    let with =
+        |name: &str, value: &str, topic| NewTopic { settings: [(name.into(), value.into())].into(), ..topic };
+    let null = NewTopic { null_settings: vec!["retention.ms".into()], ..NewTopic::new(0, 0) };
+    let request = creation(&[
+        ("a", null.clone()),
+        ("b", null),
+        ("c", with("segment.ms", "0", NewTopic::new(0, 0))),
+        ("d", NewTopic::new(0, 0)),
+        ("e", with("remote.storage.enable", "true", NewTopic::new(1, 1))),
+    ]);
+    client.create(request).into_iter().filter_map(|result| result.err()?.message).collect()
+}
+
+#[test]
+fn each_kind_of_controller_checks_a_new_topic_in_its_own_order() {
+    let (exists, null) =
+        ("Topic 'a' already exists.", "Null value not supported for topic configs: retention.ms");
+    let tiered = "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote \
+                  log storage.";
+    let count = "Number of partitions must be larger than 0.";
+    assert_eq!(first_mistakes(at_controller(&mut Cluster::of("3.9"))), [exists, null, count, count, tiered]);
+    let value = "Invalid value 0 for configuration segment.ms: Value must be at least 1";
+    let factor = "Replication factor must be larger than 0, or -1 to use the default value.";
+    let with_kraft = first_mistakes(Client { network: &mut kraft::Cluster::new("4.3").network, broker: 2 });
+    assert_eq!(with_kraft, [exists, null, value, factor, tiered]);
+}
+
+#[test]
+fn with_zookeeper_a_topic_that_is_being_deleted_is_reported_as_such_from_3_1() {
+    for (release, expected) in
+        [("3.0", "Topic 't' already exists."), ("3.1", "Topic 't' is marked for deletion.")]
+    {
+        let mut cluster = Cluster::of(release);
+        let mut client = at_controller(&mut cluster);
+        let follower = client.broker % 3 + 1;
+        let replicas = vec![BrokerId(client.broker as i32), BrokerId(follower as i32)];
+        let topic = NewTopic { assignment: [(0, replicas)].into(), ..NewTopic::new(-1, -1) };
+        client.create(creation(&[("t", topic.clone())]));
+        client.network.kill(follower);
+        client.delete(TopicKey::Name(Topic::new("t")));
+        let refused =
+            client.create(creation(&[("t", topic)])).remove(0).expect_err("the deletion is not complete");
+        assert_eq!(refused, ApiError::new(TopicAlreadyExists, expected), "{release}");
+    }
+}
+
 #[test]
 fn with_zookeeper_only_the_controller_accepts_topic_requests() {
     let mut cluster = Cluster::of("2.8");
@@ -264,6 +313,12 @@ fn partitions_are_described_page_by_page() {
         request.cursor = response.next_cursor;
     }
     assert_eq!(request.cursor, None);
+    request.topics = [String::new(), "a".to_owned()].into();
+    for (cursor, error) in [(None, UnknownServerError), (Some(("b".to_owned(), 0)), InvalidRequest)] {
+        let response: DescribeTopicPartitionsResponse =
+            client.ask(DescribeTopicPartitionsRequest { cursor, ..request.clone() });
+        assert_eq!(response.error, Some(error));
+    }
 }
 
 #[test]

@@ -191,6 +191,7 @@ impl ReplicaManager {
     pub(in crate::broker) fn describe_log_dirs(
         &self,
         request: &DescribeLogDirsRequest,
+        env: &Env<'_>,
     ) -> DescribeLogDirsResponse {
         let describe_log = |log: &PartitionLog| {
             let partition = log.partition();
@@ -207,7 +208,8 @@ impl ReplicaManager {
                 false => Err(KafkaError::KafkaStorageError),
             };
             let is_cordoned = self.config.log_dirs.cordoned.contains(path);
-            DescribedLogDir { path: Arc::clone(path), logs, is_cordoned }
+            let space = logs.is_ok().then(|| env.disk.space(path));
+            DescribedLogDir { path: Arc::clone(path), logs, is_cordoned, space }
         });
         DescribeLogDirsResponse { directories: directories.collect() }
     }

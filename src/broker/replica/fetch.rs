@@ -7,7 +7,7 @@
 //! 2. The broker responds immediately if it finds an error, a divergence or `min_bytes` of data, or if `max_wait` is
 //!    zero. Some releases also do so if a follower's high watermark is stale (rule `stale-high-watermark`). The
 //!    response has the high watermark from *before* this fetch. A follower therefore learns only in the next response
-//!    what its fetch committed.
+//!    what its fetch committed. A real client's request still waits if the error is that of an unknown partition.
 //! 3. The leader takes a follower's fetch offset as that follower's log end offset ([`super::leader`]). The follower
 //!    may then join the ISR. The high watermark may advance, which completes other requests. The fetch also reports the
 //!    follower's log start offset ([`super::delete_records`]).
@@ -61,23 +61,32 @@ pub(in crate::broker) struct DelayedFetch {
     pub(super) request: FetchRequest,
     pub(super) requested: RequestedPartitions,
     pub(super) context: FetchContext,
-    /// Whether the response has the last stable offset at every isolation level.
-    pub(super) reads_last_stable_offset: bool,
+    /// Whether the sender is a real client ([`CompleteFetchRequest::is_from_real_client`]).
+    pub(super) is_from_real_client: bool,
     /// Whether the fetch has waited in the purgatory. Its topic ids were resolved before that.
     pub(super) has_waited: bool,
+    /// The sorted indexes of the partitions of a real client's request that were not in the metadata cache when it
+    /// arrived. The request neither watches them nor completes because of them.
+    unknown: Vec<usize>,
 }
 
 impl Delayed for DelayedFetch {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        self.requested.partitions.iter().map(|requested| requested.partition)
+        let partitions = self.requested.partitions.iter().enumerate();
+        partitions.filter(|(index, _)| !self.is_unknown(*index)).map(|(_, requested)| requested.partition)
     }
 
     fn standing(&self) -> Option<&Arc<[TopicPartition]>> {
-        self.requested.standing.as_ref()
+        self.requested.standing.as_ref().filter(|_| self.unknown.is_empty())
     }
 }
 
 impl DelayedFetch {
+    #[inline]
+    fn is_unknown(&self, index: usize) -> bool {
+        self.unknown.binary_search(&index).is_ok()
+    }
+
     /// Returns the follower that sent the request, or `None` for a consumer.
     pub(super) fn follower(&self) -> Option<BrokerId> {
         (self.request.replica.0 >= 0).then_some(self.request.replica)
@@ -107,7 +116,7 @@ impl ReplicaManager {
         request: CompleteFetchRequest,
         env: &mut Env<'_>,
     ) {
-        let CompleteFetchRequest { fetch: mut request, reads_last_stable_offset, .. } = request;
+        let CompleteFetchRequest { fetch: mut request, is_from_real_client, .. } = request;
         // Limit `max_bytes` to the broker's maximum fetch size. Limit `min_bytes` too, because otherwise the response
         // could never reach `min_bytes`.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
@@ -121,7 +130,7 @@ impl ReplicaManager {
         if !request.is_next_in_session() {
             self.apply_deferred_fetch_times();
         }
-        match self.fetch_sessions.resolve(&mut request, env.now) {
+        match self.fetch_sessions.resolve(&mut request, version, env.now) {
             Ok((context, requested)) => {
                 let fetch = DelayedFetch {
                     reply_to,
@@ -130,19 +139,20 @@ impl ReplicaManager {
                     request,
                     requested,
                     context,
-                    reads_last_stable_offset,
+                    is_from_real_client,
                     has_waited: false,
+                    unknown: Vec::new(),
                 };
                 self.fetch(fetch, true, env);
             }
-            Err(error) => self.reply(reply_to, FetchResponse::refused(error.into()), env),
+            Err(error) => self.reply(reply_to, FetchResponse::refused(error), env),
         }
         self.exit_if_failed(env);
     }
 
     /// Responds to a Fetch request immediately, or delays the response. If `may_propose` is true, the leader may
     /// propose adding the fetching follower to the ISR.
-    pub(in crate::broker) fn fetch(&mut self, fetch: DelayedFetch, may_propose: bool, env: &mut Env<'_>) {
+    pub(in crate::broker) fn fetch(&mut self, mut fetch: DelayedFetch, may_propose: bool, env: &mut Env<'_>) {
         if let Some(locked) = self.first_locked(fetch.watched()) {
             return self.block(locked, Blocked::Fetch { fetch, may_propose });
         }
@@ -158,6 +168,15 @@ impl ReplicaManager {
             return self.fetch_unchanged(fetch, env);
         }
         let mut checked = self.check_partitions(&fetch, env);
+        if fetch.is_from_real_client {
+            let is_unknown = |one: &&CheckedPartition| {
+                let partition = fetch.requested.partitions[one.index].partition;
+                one.state.is_err_and(|code| {
+                    code == ErrorCode::UNKNOWN_TOPIC_ID || self.check_exists(partition).is_err()
+                })
+            };
+            fetch.unknown = checked.iter().filter(is_unknown).map(|one| one.index).collect();
+        }
         // Build the Fetch response first, before the leader records the follower's new fetch offset. The response
         // therefore has the high watermark from before this fetch.
         let refused = self.request_error(&checked);
@@ -329,7 +348,7 @@ impl ReplicaManager {
             self.apply_deferred_fetch_times();
         }
         let requested = (fetch.request.replica, &**fetch.requested.partitions);
-        self.fetch_sessions.prune(fetch.context, requested, &mut response, env);
+        self.fetch_sessions.prune(fetch.context, requested, fetch.version, &mut response, env);
         if self.throttles.is_some() && fetch.follower().is_some() {
             self.record_sent(&response, env.now);
         }
@@ -349,13 +368,14 @@ impl ReplicaManager {
 }
 
 /// Returns whether a fetch can be answered without waiting. That is the case if `min_bytes` are available, if
-/// `max_wait` is zero, or if it has no partitions. It is also the case if a partition has an error or a diverging
+/// `max_wait` is zero, or if it has no known partitions. It is also the case if one has an error or a diverging
 /// epoch, or requires an immediate response (`is_urgent`).
 #[inline]
 fn is_complete(fetch: &DelayedFetch, checked: impl Iterator<Item = CheckedPartition>) -> bool {
     let request = &fetch.request;
     let mut wanted = u64::from(request.min_bytes);
-    let mut enough = wanted == 0 || request.max_wait == Micros::ZERO || fetch.requested.partitions.is_empty();
+    let has_none = fetch.requested.partitions.len() == fetch.unknown.len();
+    let mut enough = wanted == 0 || request.max_wait == Micros::ZERO || has_none;
     for checked in checked {
         if enough {
             break;
@@ -365,7 +385,7 @@ fn is_complete(fetch: &DelayedFetch, checked: impl Iterator<Item = CheckedPartit
                 wanted = wanted.saturating_sub(state.bytes);
                 enough = wanted == 0;
             }
-            _ => enough = true,
+            _ => enough = !fetch.is_unknown(checked.index),
         }
     }
     enough

@@ -18,7 +18,8 @@ use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
 use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{
-    CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition, IsolationLevel,
+    AbortedTransaction, CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition,
+    IsolationLevel,
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
@@ -295,15 +296,15 @@ impl ReplicaManager {
         let mut left = fetch.request.max_bytes;
         let mut at_least_one = true;
         let mut partitions = Vec::new();
-        let (mut cut_off, mut codes) = (0, ErrorCodes::NONE);
+        let (mut cut_off, mut codes, mut withheld) = (0, ErrorCodes::NONE, Vec::new());
         for CheckedPartition { index, state } in checked.iter().filter(|checked| !checked.is_unchanged()) {
             let requested = &fetch.requested.partitions[*index];
             let max_bytes = left.min(requested.max_bytes);
-            let fetched = match state {
-                Err(error) => self.refused(fetch, requested, *error, &mut codes, env),
-                Ok(_) if fetch.version < CARRIES_ZSTD && self.refuses_for_zstd(requested) => {
+            let mut fetched = match state {
+                _ if fetch.version < CARRIES_ZSTD && self.refuses_for_zstd(requested) => {
                     self.refused(fetch, requested, KafkaError::UnsupportedCompressionType, &mut codes, env)
                 }
+                Err(error) => self.refused(fetch, requested, *error, &mut codes, env),
                 Ok(state) => match self.records(requested, state, max_bytes, at_least_one, env) {
                     Ok(records) => self.fetched(fetch, requested, state, records, env),
                     Err(error) => self.refused(fetch, requested, error, &mut codes, env),
@@ -318,6 +319,19 @@ impl ReplicaManager {
             };
             cut_off += tail;
             let bytes = bytes + tail;
+            if let Ok(state) = state
+                && fetch.is_from_real_client
+                && state.committed_only
+                && fetched.error.is_none()
+                && state.offsets_only(requested).is_none()
+                && state.diverging.is_none()
+                && state.preferred.is_none()
+            {
+                match bytes == 0 && state.bytes > 0 && max_bytes > 0 {
+                    true => withheld.push(requested.partition),
+                    false => fetched.aborted = self.aborted_up_to_index_entry(requested, bytes, env),
+                }
+            }
             at_least_one &= bytes == 0;
             left = left.saturating_sub(bytes.min(u64::from(u32::MAX)) as u32);
             partitions.push(fetched);
@@ -346,7 +360,20 @@ impl ReplicaManager {
                 }
             }
         }
-        FetchResponse { cut_off, codes, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+        FetchResponse { cut_off, codes, withheld, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+    }
+
+    /// Returns the aborted transactions that Kafka lists for a read of `bytes` bytes. Kafka does not decode the batches,
+    /// so the list also has the transactions that start before the next entry of the offset index.
+    fn aborted_up_to_index_entry(
+        &self,
+        requested: &FetchPartition,
+        bytes: u64,
+        env: &mut Env<'_>,
+    ) -> Vec<AbortedTransaction> {
+        let log = &self.partitions.get(requested.partition).expect("a readable partition is hosted").log;
+        let end = log.upper_bound_of_read(requested.fetch_offset, bytes, &mut *env.disk);
+        log.aborted_transactions(log.start_of_read(requested.fetch_offset), end)
     }
 
     /// Returns whether the broker refuses this partition to a client whose Fetch version is too old for zstd. Only the
@@ -359,7 +386,7 @@ impl ReplicaManager {
     }
 
     /// Returns the size of the partial batch at the end of a fetch response. The batches in `read` are returned whole,
-    /// and the next batch is cut off where the response reaches `max_bytes`.
+    /// and the next batch is cut off where the response reaches `max_bytes`. A first batch is never cut off.
     fn partial_batch_bytes(
         &self,
         requested: &FetchPartition,
@@ -370,10 +397,8 @@ impl ReplicaManager {
         let whole: u64 = read.iter().map(RecordBatch::size).sum();
         let left = u64::from(max_bytes).saturating_sub(whole);
         // Usually the response is full or already has all readable data, so it does not end with a partial batch.
-        if left == 0 || state.bytes <= whole {
-            return 0;
-        }
-        let next = read.last().map_or(requested.fetch_offset, |batch| batch.header.next_offset());
+        let Some(last) = read.last().filter(|_| left > 0 && state.bytes > whole) else { return 0 };
+        let next = last.header.next_offset();
         let partition = self.partitions.get(requested.partition).expect("a readable partition is hosted");
         partition.log.begins_within(next, state.limit, left)
     }
@@ -414,7 +439,7 @@ impl ReplicaManager {
             });
         }
         let aborted = match records.last() {
-            Some(last) if state.committed_only => {
+            Some(last) if state.committed_only && !fetch.is_from_real_client => {
                 let log =
                     &self.partitions.get(requested.partition).expect("a readable partition is hosted").log;
                 log.aborted_transactions(log.start_of_read(requested.fetch_offset), last.header.next_offset())
@@ -423,7 +448,7 @@ impl ReplicaManager {
         };
         let last_stable_offset = match state.committed_only {
             true => Some(state.limit),
-            false if fetch.reads_last_stable_offset => {
+            false if fetch.is_from_real_client => {
                 self.partition(requested.partition).map(|it| it.log.last_stable_offset(state.high_watermark))
             }
             false => None,

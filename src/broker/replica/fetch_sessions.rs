@@ -23,7 +23,7 @@
 
 use super::fetch_read::CheckedPartition;
 use crate::config::BrokerConfig;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse, FetchedPartition};
 use crate::node::{Entropy, Env, Purpose};
@@ -37,6 +37,9 @@ use std::sync::Arc;
 
 /// The time after which a session may be evicted (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
 const EVICTION_AGE: Micros = Micros::from_millis(120_000);
+
+/// The first Fetch version that identifies topics by id (KIP-516).
+const HAS_TOPIC_IDS: i16 = 13;
 
 /// The partition numbers that are small enough to be used as array indexes.
 const DENSE_PARTITIONS: std::ops::Range<i32> = 0..256;
@@ -70,6 +73,8 @@ pub(in crate::broker) struct FetchSessions {
 pub(super) struct FetchSession {
     /// Whether the session belongs to a follower, which may evict a consumer's session.
     is_privileged: bool,
+    /// Whether the request that created the session identified topics by id.
+    uses_topic_ids: bool,
     created: Time,
     last_used: Time,
     /// The session epoch that the next request must have.
@@ -159,12 +164,14 @@ impl FetchSessions {
     /// partitions is removed from `request`.
     ///
     /// # Errors
-    /// If the fetch session is unknown, or if the request has the wrong session epoch.
+    /// If the fetch session is unknown, if the request has the wrong session epoch, or if a consumer switches between
+    /// topic names and topic ids.
     pub fn resolve(
         &mut self,
         request: &mut FetchRequest,
+        version: i16,
         now: Time,
-    ) -> Result<(FetchContext, RequestedPartitions), KafkaError> {
+    ) -> Result<(FetchContext, RequestedPartitions), ErrorCode> {
         let Some(metadata) = request.session.filter(|metadata| !metadata.is_full()) else {
             let context = match request.session {
                 Some(metadata) => {
@@ -178,14 +185,19 @@ impl FetchSessions {
             };
             return Ok((context, RequestedPartitions::once(std::mem::take(&mut request.partitions))));
         };
-        let session = self.sessions.get_mut(&metadata.session).ok_or(KafkaError::FetchSessionIdNotFound)?;
+        let session =
+            self.sessions.get_mut(&metadata.session).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
         if session.epoch != metadata.epoch {
-            return Err(KafkaError::InvalidFetchSessionEpoch);
+            return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
         }
-        if !request.partitions.is_empty() || !request.forgotten.is_empty() {
+        if !session.is_privileged && session.uses_topic_ids != (version >= HAS_TOPIC_IDS) {
+            return Err(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+        }
+        let listed = std::mem::take(&mut request.partitions);
+        if !listed.is_empty() || !request.forgotten.is_empty() {
             let before = session.partitions.len();
             (session.idle, session.requested) = (false, None);
-            for requested in request.partitions.drain(..) {
+            for requested in listed.iter().copied() {
                 let requested = self.epochs.remembered(requested);
                 match session
                     .partitions
@@ -212,15 +224,16 @@ impl FetchSessions {
             }
             if session.partitions.len() > MOST_PARTITIONS && !session.is_privileged {
                 self.end(metadata.session);
-                return Err(KafkaError::FetchSessionIdNotFound);
+                return Err(ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
             }
             if forgets || session.partitions.len() != before {
                 session.watched = session.partitions.iter().map(|known| known.requested.partition).collect();
             }
         }
         if session.partitions.is_empty() {
+            // The partitions that the request both lists and removes are read once more.
             self.end(metadata.session);
-            return Ok((FetchContext::Sessionless, RequestedPartitions::once(Vec::new())));
+            return Ok((FetchContext::Sessionless, RequestedPartitions::once(listed)));
         }
         session.last_used = now;
         session.epoch = metadata.next().epoch;
@@ -243,6 +256,7 @@ impl FetchSessions {
         &mut self,
         context: FetchContext,
         (replica, requested): (BrokerId, &[FetchPartition]),
+        version: i16,
         response: &mut FetchResponse,
         env: &mut Env<'_>,
     ) {
@@ -267,6 +281,7 @@ impl FetchSessions {
                 }
                 let session = FetchSession {
                     is_privileged,
+                    uses_topic_ids: version >= HAS_TOPIC_IDS,
                     created: env.now,
                     last_used: env.now,
                     epoch: FetchMetadata::INITIAL.next().epoch,
@@ -618,10 +633,10 @@ mod tests {
             directory: None,
         };
         let (context, requested) =
-            sessions.resolve(&mut request, env.now).expect("a full fetch is always accepted");
+            sessions.resolve(&mut request, 12, env.now).expect("a full fetch is always accepted");
         let mut response = FetchResponse::of((0..partitions).map(fetched).collect());
         let requested = (request.replica, &**requested.partitions);
-        sessions.prune(context, requested, &mut response, &mut env.env());
+        sessions.prune(context, requested, 12, &mut response, &mut env.env());
         Some(response.session).filter(|session| *session != FetchMetadata::NO_SESSION)
     }
 

@@ -169,7 +169,10 @@ impl ReplicaManager {
                     Err(error) => return Err(self.replica_error(tp, error)),
                 };
                 match found {
-                    Some((offset, at)) => Ok(listed(offset, at, log.epoch_at(offset))),
+                    Some((offset, at)) => {
+                        let epoch = log.batches_from(offset).first().map(|batch| batch.epoch);
+                        Ok(listed(offset, at, epoch.filter(|epoch| *epoch != LeaderEpoch::NONE)))
+                    }
                     // No record was found at or after the timestamp. From Kafka 2.2 on, a new leader returns an error
                     // here while its high watermark is below the start of its epoch. A matching record may exist above
                     // that high watermark.

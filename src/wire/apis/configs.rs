@@ -4,7 +4,11 @@
 //! loggers, client metrics and groups get INVALID_REQUEST.
 
 use super::{Translation, error_fields};
+use crate::admin::config_alteration::check_operation;
+use crate::admin::validate_topic_name;
 use crate::command::OperatorError;
+use crate::config::ConfigKind;
+use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::messages::alter_configs::AlterConfigsRequest;
@@ -27,6 +31,25 @@ const TOPIC: i8 = 2;
 /// The resource type of brokers.
 const BROKER: i8 = 4;
 
+/// The operation that sets a value (`AlterConfigOp.OpType`).
+const SET: i8 = 0;
+/// The operation that removes a value.
+const DELETE: i8 = 1;
+
+/// The most results of one DescribeConfigs response that repeat a resource. Further repetitions are omitted, so that a
+/// small request cannot cause a very large response.
+const MOST_REPEATS: usize = 100;
+
+/// The releases in which a DescribeConfigs result without an exception has an empty message instead of null.
+const HAS_EMPTY_MESSAGE: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
+/// The releases that, with ZooKeeper, look for the topic to alter before they validate its name.
+const FINDS_TOPIC_FIRST: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
+/// The releases in which the receiving broker checks a request to alter configs (`ConfigAdminManager`).
+const PREPROCESSES: &[(Release, Release)] = &[(Release::new(3, 2, 0), Release::NEXT)];
+
+/// The changes to the settings of one resource, by name.
+type Operations = BTreeMap<String, ConfigOperation>;
+
 /// The type and name of a resource, as in the request.
 type ResourceKey = (i8, Arc<str>);
 
@@ -37,12 +60,11 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     for fields in resources(request)? {
         let key = key(fields);
         let resource = resource(&key, context);
-        // A repeated resource is described once, so that a small request cannot cause a very large response.
         let identity = match resource {
             Ok(ConfigResource::Broker(Some(broker))) => (BROKER, broker.to_string().into()),
             _ => key.clone(),
         };
-        if seen.insert(identity) {
+        if seen.insert(identity) || checked.len() < seen.len() + MOST_REPEATS {
             let names = fields.strs("ConfigurationKeys").iter().map(ToString::to_string).collect();
             checked.push((key, resource.map(|resource| described.resources.push((resource, names)))));
         }
@@ -50,10 +72,15 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     Ok(Translation::one(described, move |response: DescribeConfigsResponse, context| {
         let mut described = response.results.into_iter();
         let results = checked.into_iter().map(|(key, checked)| {
+            let empty = context.release.is_in(HAS_EMPTY_MESSAGE).then_some("");
+            let named = fields! { ResourceType: key.0, ResourceName: key.1.clone(), ErrorMessage: empty };
             match checked.and_then(|()| described.next().expect("the broker describes each resource")) {
                 Ok(entries) => {
                     let entries: Vec<Struct> = entries.into_iter().map(|one| entry(one, context)).collect();
-                    result(key, None).and(fields! { Configs: entries })
+                    named.and(fields! { Configs: entries })
+                }
+                Err(OperatorError { error: error @ KafkaError::UnknownTopicOrPartition, .. }) => {
+                    named.and(fields! { ErrorCode: error })
                 }
                 Err(error) => result(key, Some(error)),
             }
@@ -63,27 +90,42 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
 }
 
 pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    alter_each(request, context, value, |resource, settings, validate_only| {
-        AlterConfigsRequest::new(resource, settings, validate_only).into()
-    })
+    alter_each(
+        request,
+        context,
+        |_| SET,
+        |resource, operations, validate_only| {
+            let setting = |(name, operation)| match operation {
+                ConfigOperation::Set(value) => (name, value),
+                other => unreachable!("AlterConfigs has no operation {other:?}"),
+            };
+            AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect(), validate_only)
+                .into()
+        },
+    )
 }
 
 pub(super) fn alter_incrementally(
     request: &Struct,
     context: &mut Context<'_>,
 ) -> Result<Translation, Refusal> {
-    alter_each(request, context, operation, |resource, operations, validate_only| {
-        CompleteIncrementalAlterConfigsRequest::new(resource, operations, validate_only).into()
-    })
+    alter_each(
+        request,
+        context,
+        |config| config.i8("ConfigOperation"),
+        |resource, operations, validate_only| {
+            CompleteIncrementalAlterConfigsRequest::new(resource, operations, validate_only).into()
+        },
+    )
 }
 
-/// Translates a request that alters resources. `change` reads the change of one setting, and `build` creates the
+/// Translates a request that alters resources. `type_of` reads the operation on one setting, and `build` creates the
 /// request for one resource.
-fn alter_each<T>(
+fn alter_each(
     request: &Struct,
     context: &mut Context<'_>,
-    change: fn(&Struct) -> Result<T, OperatorError>,
-    build: fn(ConfigResource, BTreeMap<String, T>, bool) -> Request,
+    type_of: fn(&Struct) -> i8,
+    build: fn(ConfigResource, Operations, bool) -> Request,
 ) -> Result<Translation, Refusal> {
     let resources = resources(request)?;
     let mut counts: BTreeMap<ResourceKey, usize> = BTreeMap::new();
@@ -100,13 +142,9 @@ fn alter_each<T>(
             let message = "Trial has reached its memory limit, and stores no broker settings.";
             return Err(OperatorError::new(KafkaError::PolicyViolation, message));
         }
-        let mut changes = BTreeMap::new();
-        for config in fields.structs("Configs") {
-            if changes.insert(config.str("Name").to_string(), change(config)?).is_some() {
-                return Err(invalid("Error due to duplicate config keys"));
-            }
-        }
-        Ok(build(resource(&key(fields), context)?, changes, request.bool("ValidateOnly")))
+        let operations = operations(fields.structs("Configs"), type_of)?;
+        let resource = altered_resource(&key(fields), &operations, context)?;
+        Ok(build(resource, operations, request.bool("ValidateOnly")))
     };
     let (mut requests, mut checked) = (Vec::new(), Vec::new());
     for fields in resources {
@@ -134,14 +172,8 @@ fn key(resource: &Struct) -> ResourceKey {
 
 fn resource((kind, name): &ResourceKey, context: &mut Context<'_>) -> Result<ConfigResource, OperatorError> {
     match *kind {
-        TOPIC => context.topic(name).map(ConfigResource::Topic).map_err(|error| match error.known() {
-            Some(error @ KafkaError::InvalidTopic) => {
-                OperatorError::new(error, format!("Topic name is invalid: '{name}'"))
-            }
-            _ => OperatorError::new(
-                KafkaError::UnknownTopicOrPartition,
-                format!("The topic '{name}' does not exist."),
-            ),
+        TOPIC => context.topic(name).map(ConfigResource::Topic).map_err(|_| {
+            validate_topic_name(name, &Era::of(context.release)).err().unwrap_or_else(|| no_such_topic(name))
         }),
         BROKER if name.is_empty() => Ok(ConfigResource::Broker(None)),
         BROKER => match name.parse() {
@@ -154,19 +186,55 @@ fn resource((kind, name): &ResourceKey, context: &mut Context<'_>) -> Result<Con
     }
 }
 
-fn value(config: &Struct) -> Result<String, OperatorError> {
-    let value = config.nullable_str("Value").map(|value| value.to_string());
-    value.ok_or_else(|| invalid(format!("Null value not supported for : {}", config.str("Name"))))
+/// Returns the resource that a request alters. A name that no resource can have gets the error of Kafka's first check.
+fn altered_resource(
+    key: &ResourceKey,
+    operations: &Operations,
+    context: &mut Context<'_>,
+) -> Result<ConfigResource, OperatorError> {
+    let (kind, name) = key;
+    let (release, has_zookeeper) = (context.release, context.has_zookeeper());
+    resource(key, context).or_else(|error| match *kind {
+        BROKER if release.is_in(PREPROCESSES) => {
+            Err(invalid(format!("Node id must be an integer, but it is: {name}")))
+        }
+        TOPIC if name.is_empty() => Err(invalid("Default topic resources are not allowed.")),
+        TOPIC => {
+            for (setting, operation) in operations {
+                check_operation(ConfigKind::Topic, setting, operation, release, has_zookeeper)?;
+            }
+            Err(if has_zookeeper && release.is_in(FINDS_TOPIC_FIRST) { no_such_topic(name) } else { error })
+        }
+        _ => Err(error),
+    })
 }
 
-fn operation(config: &Struct) -> Result<ConfigOperation, OperatorError> {
-    match config.i8("ConfigOperation") {
-        0 => value(config).map(ConfigOperation::Set),
-        1 => Ok(ConfigOperation::Delete),
-        2 => value(config).map(ConfigOperation::Append),
-        3 => value(config).map(ConfigOperation::Subtract),
-        other => Err(invalid(format!("Unknown operations type {other}"))),
+/// Reads the operations on the settings of one resource.
+fn operations(configs: &[Struct], type_of: fn(&Struct) -> i8) -> Result<Operations, OperatorError> {
+    if configs.iter().map(|config| config.str("Name")).collect::<BTreeSet<_>>().len() < configs.len() {
+        return Err(invalid("Error due to duplicate config keys"));
     }
+    let without_value = configs.iter().filter(|config| type_of(config) != DELETE && config.is_null("Value"));
+    let without_value: Vec<Arc<str>> = without_value.map(|config| config.str("Name")).collect();
+    if !without_value.is_empty() {
+        return Err(invalid(format!("Null value not supported for : {}", without_value.join(", "))));
+    }
+    let operation = |config: &Struct| {
+        let value = config.str("Value").to_string();
+        let operation = match type_of(config) {
+            SET => ConfigOperation::Set(value),
+            DELETE => ConfigOperation::Delete,
+            2 => ConfigOperation::Append(value),
+            3 => ConfigOperation::Subtract(value),
+            other => return Err(invalid(format!("Unknown operations type {other}"))),
+        };
+        Ok((config.str("Name").to_string(), operation))
+    };
+    configs.iter().map(operation).collect()
+}
+
+fn no_such_topic(name: &str) -> OperatorError {
+    OperatorError::new(KafkaError::UnknownTopicOrPartition, format!("The topic '{name}' does not exist."))
 }
 
 fn invalid(message: impl Into<String>) -> OperatorError {
@@ -220,7 +288,6 @@ fn address_setting(name: &str, context: &Context<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::era::Release;
     use crate::messages::incremental_alter_configs::IncrementalAlterConfigsResponse;
     use crate::wire::context::{Cluster, Origin};
 
@@ -242,6 +309,8 @@ mod tests {
             (TOPIC, "operation", vec![config(4, Some("1"))], invalid),
             (TOPIC, "duplicate", [set(), set()].concat(), invalid),
             (TOPIC, "a b", set(), KafkaError::InvalidTopic.code()),
+            (TOPIC, "a c", vec![config(2, Some("1"))], refused.code()),
+            (TOPIC, "", set(), invalid),
             (BROKER, "", set(), refused.code()),
             (BROKER, "one", set(), invalid),
             (8, "1", set(), invalid),
@@ -260,17 +329,21 @@ mod tests {
         let code = |result: &Struct| if result.is_null("ErrorCode") { 0 } else { result.i16("ErrorCode") };
         let results = response.structs("Responses");
         assert_eq!(results.iter().map(code).collect::<Vec<_>>(), cases.map(|case| case.3));
-        assert_eq!(results[7].str("ErrorMessage").len(), super::super::LONGEST_MESSAGE);
+        assert_eq!(results[9].str("ErrorMessage").len(), super::super::LONGEST_MESSAGE);
     }
 
     #[test]
-    fn a_repeated_resource_is_described_once() {
+    fn a_repeated_resource_is_described_a_limited_number_of_times() {
         let broker = |name: &str| fields! { ResourceType: BROKER, ResourceName: name, ConfigurationKeys: None::<&str> };
-        let request =
-            fields! { Resources: vec![broker("1"), broker("01"), broker("")], IncludeSynonyms: true };
-        let translation = describe(&request, &mut context(&mut Cluster::default())).unwrap();
-        let [Request::DescribeConfigs(request)] = &translation.requests[..] else { panic!("one request") };
-        let expected = [Some(BrokerId(1)), None].map(|broker| (ConfigResource::Broker(broker), Vec::new()));
-        assert_eq!(request.resources, expected);
+        for (repeats, expected) in [(1, 3), (1000, 2 + MOST_REPEATS)] {
+            let resources = [vec![broker("1")], vec![broker("01"); repeats], vec![broker("")]].concat();
+            let request = fields! { Resources: resources, IncludeSynonyms: true };
+            let translation = describe(&request, &mut context(&mut Cluster::default())).unwrap();
+            let [Request::DescribeConfigs(request)] = &translation.requests[..] else {
+                panic!("one request")
+            };
+            assert_eq!(request.resources.len(), expected);
+            assert_eq!(request.resources[expected - 1].0, ConfigResource::Broker(None));
+        }
     }
 }

@@ -1,16 +1,18 @@
 //! Fetch: every client reads as a consumer, whatever replica id it sends. Record bytes are not copied.
 //!
-//! A fetch session cannot hold a partition that is refused without asking the broker, such as one with an unknown topic
-//! id. A full request with such a partition therefore creates no session. An incremental one gets
-//! FETCH_SESSION_ID_NOT_FOUND, after which every client sends a full request.
+//! A topic id that no response has contained is sent to the broker under a made-up name. A fetch session cannot hold a
+//! partition that is refused without asking the broker, such as one with an illegal name. A full request with such a
+//! partition therefore creates no session. An incremental one gets FETCH_SESSION_ID_NOT_FOUND, after which every client
+//! sends a full request.
 //!
 //! Left out: the partial batch at the end of a response, which clients discard; the strict size limit of versions 0 to
-//! 2, which get the first batch in full like later versions; FETCH_SESSION_TOPIC_ID_ERROR.
+//! 2, which get the first batch in full like later versions.
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
+use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
-use crate::ids::{BrokerId, Offset, TopicId, TopicPartition};
+use crate::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::Request;
 use crate::messages::complete_fetch::CompleteFetchRequest;
@@ -24,12 +26,18 @@ use crate::wire::context::Context;
 use crate::wire::translator::MOST_REQUESTS;
 use crate::wire::value::{Struct, Value};
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The first version that identifies topics by id (KIP-516).
 const HAS_TOPIC_IDS: i16 = 13;
 /// The first version whose clients know KAFKA_STORAGE_ERROR.
 const KNOWS_STORAGE_ERROR: i16 = 6;
+
+/// The releases in which a partition that the request handler rejects has an empty list of aborted transactions.
+const REJECTS_WITH_EMPTY_LIST: &[(Release, Release)] = &[(Release::new(3, 0, 0), Release::NEXT)];
+
+/// The beginning of the name under which the broker gets an unknown topic id. The id follows in hexadecimal.
+const UNKNOWN_ID_PREFIX: &str = "unknown-topic-id-";
 
 const REQUEST: Layout = Layout {
     topics: "Topics",
@@ -56,6 +64,11 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     keep_last(&mut listed);
     let (mut partitions, mut refused) = (Vec::new(), Vec::new());
     for (Requested { topic, number, partition }, fields) in listed {
+        let partition = partition.or_else(|error| {
+            let topic = name_unknown_id(&topic, context)
+                .filter(|_| error == ErrorCode::UNKNOWN_TOPIC_ID && number >= 0);
+            topic.map(|topic| TopicPartition { topic, partition: number }).ok_or(error)
+        });
         // Kafka fails with an unexpected exception on a negative size limit or an unknown isolation level.
         let limit = isolation.and(max_bytes).and(u32::try_from(fields.i32("PartitionMaxBytes")).ok());
         match partition.and_then(|partition| Ok((partition, limit.ok_or(KafkaError::UnknownServerError)?))) {
@@ -99,11 +112,21 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions,
         forgotten: forgotten(request, &fetch.ids, context)?,
     };
-    let request =
-        CompleteFetchRequest { reads_last_stable_offset: true, ..CompleteFetchRequest::new(request) };
+    let request = CompleteFetchRequest { is_from_real_client: true, ..CompleteFetchRequest::new(request) };
     Ok(Translation::one(Request::CompleteFetch(Box::new(request)), |response, context| {
         fetch.respond(response, context)
     }))
+}
+
+/// Returns the made-up topic for a topic id that no response has contained.
+fn name_unknown_id(key: &TopicKey, context: &mut Context<'_>) -> Option<Topic> {
+    let id = key.id().filter(|id| context.topic_by_id(*id).is_err())?;
+    context.topic(&format!("{UNKNOWN_ID_PREFIX}{:032x}", id.0)).ok()
+}
+
+/// Returns the topic id for which [`name_unknown_id`] has made up this topic.
+fn unknown_id_of(topic: Topic) -> Option<TopicId> {
+    u128::from_str_radix(topic.name().strip_prefix(UNKNOWN_ID_PREFIX)?, 16).ok().map(TopicId)
 }
 
 /// Returns the partitions to remove from the fetch session. When a topic gets a new id, a client forgets a partition
@@ -117,7 +140,9 @@ fn forgotten(
     let mut all = Vec::new();
     for fields in request.structs("ForgottenTopicsData") {
         let key = REQUEST.topic_key(fields, context.version);
-        let Ok(topic) = key.resolve(context) else { continue };
+        let Some(topic) = key.resolve(context).ok().or_else(|| name_unknown_id(&key, context)) else {
+            continue;
+        };
         let numbers = fields.i32s("Partitions").into_iter().filter(|number| *number >= 0);
         let partitions = numbers.map(|partition| TopicPartition { topic, partition });
         all.extend(
@@ -135,6 +160,7 @@ fn forgotten(
 impl Fetch {
     fn respond(self, mut response: FetchResponse, context: &mut Context<'_>) -> Struct {
         let mut leaders = Leaders::default();
+        let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect();
         let mut partitions = Vec::with_capacity(response.partitions.len());
         for fetched in std::mem::take(&mut response.partitions) {
             let error = response.error_of(&fetched);
@@ -148,7 +174,20 @@ impl Fetch {
                 }
                 _ => error,
             });
-            let has_aborted = self.isolation == IsolationLevel::ReadCommitted && error.is_none();
+            let has_aborted = match error {
+                Some(
+                    ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+                    | ErrorCode::UNKNOWN_TOPIC_ID
+                    | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE,
+                ) => context.release.is_in(REJECTS_WITH_EMPTY_LIST),
+                Some(_) => false,
+                None => {
+                    let is_read = fetched.diverging_epoch.is_none() && fetched.preferred_replica.is_none();
+                    is_read
+                        && self.isolation == IsolationLevel::ReadCommitted
+                        && !withheld.contains(&fetched.partition)
+                }
+            };
             let aborted = |it: &AbortedTransaction| fields! { ProducerId: it.producer_id, FirstOffset: it.first_offset };
             let fields = fields! {
                 ErrorCode: error,
@@ -195,7 +234,7 @@ impl Fetch {
             [_, _, ..] if is_unknown => None,
             ids => ids.last(),
         });
-        id.copied().map(TopicKey::Id)
+        id.copied().or_else(|| unknown_id_of(topic)).map(TopicKey::Id)
     }
 }
 

@@ -1,8 +1,8 @@
 //! ListOffsets: every client asks as a consumer, whatever replica id it sends.
 
 use super::Translation;
-use super::partitions::{Requested, TOPICS, isolation_level, leader_epoch};
-
+use super::partitions::{Requested, TOPICS, isolation_level, keep_last, leader_epoch};
+use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::BrokerId;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
@@ -12,17 +12,28 @@ use crate::time::Timestamp;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
+use std::collections::BTreeSet;
+
+/// The releases that have one result for a partition that a request repeats. Earlier ones have one for each entry.
+const MERGES_REPEATS: &[(Release, Release)] = &[(Release::new(4, 0, 0), Release::NEXT)];
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let listed = TOPICS.read(request, context)?;
+    let mut listed = TOPICS.read(request, context)?;
     if context.version == 0 {
         return Ok(segment_offsets(listed));
     }
-    let isolation = isolation_level(request);
+    let (isolation, mut seen) = (isolation_level(request), BTreeSet::new());
+    let keys = listed.iter().map(|(one, _)| (one.topic.clone(), one.number));
+    let repeated: BTreeSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect();
+    if context.release.is_in(MERGES_REPEATS) {
+        keep_last(&mut listed);
+    }
     let (mut requested, mut partitions) = (Vec::new(), Vec::new());
     for (mut one, fields) in listed {
         let query =
             special_timestamps::query(Timestamp(fields.i64("Timestamp")), context.version, context.release);
+        let is_repeated = repeated.contains(&(one.topic.clone(), one.number));
+        let query = if is_repeated { Err(KafkaError::InvalidRequest) } else { query };
         let query = isolation.ok_or(KafkaError::UnknownServerError).and(query);
         match (one.partition, query) {
             (Ok(partition), Ok(query)) => {

@@ -167,12 +167,17 @@ pub(super) fn describe_topic_partitions(
     request: &Struct,
     _: &mut Context<'_>,
 ) -> Result<Translation, Refusal> {
+    let names: Vec<Arc<str>> = request.structs("Topics").iter().map(|topic| topic.str("Name")).collect();
     let describe = DescribeTopicPartitionsRequest {
-        topics: request.structs("Topics").iter().map(|topic| topic.str("Name").to_string()).collect(),
+        topics: names.iter().map(ToString::to_string).collect(),
         partition_limit: request.i32("ResponsePartitionLimit"),
         cursor: request.child("Cursor").map(|at| (at.str("TopicName").to_string(), at.i32("PartitionIndex"))),
     };
     Ok(Translation::one(describe, |response: DescribeTopicPartitionsResponse, context| {
+        if let Some(error) = response.error {
+            let refused = names.into_iter().map(|name| fields! { ErrorCode: error, Name: name });
+            return fields! { Topics: refused.collect::<Vec<_>>() };
+        }
         let topics = response.topics.into_iter().map(|topic| described_topic(topic, context));
         let cursor =
             |(name, partition): (String, i32)| fields! { TopicName: name, PartitionIndex: partition };

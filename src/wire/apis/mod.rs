@@ -22,7 +22,7 @@ mod topics;
 mod transactions;
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicId;
 use crate::messages::api_error::ApiError;
 use crate::messages::{ApiKey, Request, Response};
@@ -152,6 +152,26 @@ fn topic_id(topic: &Struct) -> Option<TopicId> {
 fn error_fields(error: Option<ApiError>) -> Struct {
     let message = error.as_ref().and_then(|error| error.message.as_deref()).map(error_message);
     fields! { ErrorCode: error.map(|error| error.code), ErrorMessage: message }
+}
+
+/// Returns the message that Kafka defines for an error code (`Errors.message`), if some response repeats it.
+fn default_message(code: ErrorCode) -> Option<&'static str> {
+    Some(match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "This server does not host this topic-partition.",
+        ErrorCode::UNKNOWN_TOPIC_ID => "This server does not host this topic ID.",
+        ErrorCode::COORDINATOR_NOT_AVAILABLE => "The coordinator is not available.",
+        ErrorCode::NO_REASSIGNMENT_IN_PROGRESS => "No partition reassignment is in progress.",
+        ErrorCode::INVALID_REQUEST => {
+            "This most likely occurs because of a request being malformed by the client library or the message was \
+             sent to an incompatible broker. See the broker logs for more details."
+        }
+        _ => return None,
+    })
+}
+
+/// Removes an error's message if it is the default one, as Kafka does for an exception (`ApiError.fromThrowable`).
+fn without_default_message(error: ApiError) -> ApiError {
+    if error.message.as_deref() == default_message(error.code) { error.code.into() } else { error }
 }
 
 /// Shortens an error message to about [`LONGEST_MESSAGE`] bytes.

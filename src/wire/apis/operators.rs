@@ -2,7 +2,8 @@
 //! DescribeProducers, DescribeLogDirs and DescribeAcls.
 
 use super::partitions::{Layout, Requested, TOPICS, TopicKey};
-use super::{Translation, error_fields};
+use super::{Translation, default_message, error_fields, without_default_message};
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::api_error::ApiError;
 use crate::messages::complete_alter_partition_reassignments::{
@@ -76,8 +77,13 @@ impl<T> Named<T> {
 
     /// Returns the error code and the partitions of a controller's response. If the controller has rejected the whole
     /// request, each partition also has that error.
-    fn write_errors(self, layout: &Layout, response: Result<PartitionResults, ApiError>) -> Struct {
-        let fields = |result: Result<(), ApiError>| error_fields(result.err());
+    fn write_errors(
+        self,
+        layout: &Layout,
+        response: Result<PartitionResults, ApiError>,
+        adjust: fn(ApiError) -> ApiError,
+    ) -> Struct {
+        let fields = |result: Result<(), ApiError>| error_fields(result.err().map(adjust));
         match response {
             Ok(results) => self.write(layout, results, fields),
             Err(error) => {
@@ -107,10 +113,35 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
         other => return Err(Refusal::new(format!("ElectLeaders has the unknown election type {other}"))),
     };
     let named = Named::numbers(REQUEST.read_numbers(request, context)?);
-    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.keys().copied().collect());
+    let partitions: Option<Vec<_>> =
+        (!request.is_null(REQUEST.topics)).then(|| named.sent.keys().copied().collect());
+    // A KRaft controller responds to each entry of the request, even to a repeated partition or an empty list.
+    let entries = (partitions.is_some() && !context.has_zookeeper()).then(|| {
+        let entry = |topic: &Struct| (topic.str(REQUEST.name), topic.i32s(REQUEST.partitions));
+        request.structs(REQUEST.topics).iter().map(entry).collect::<Vec<_>>()
+    });
     let request = CompleteElectLeadersRequest::new(partitions, unclean);
     Ok(Translation::forwarded(request, move |response: Result<CompleteElectLeadersResponse, _>, _| {
-        named.write_errors(&RESPONSE, response.map(|response| response.partitions))
+        let (Some(entries), Ok(response)) = (entries, &response) else {
+            return named
+                .write_errors(&RESPONSE, response.map(|response| response.partitions), |error| error);
+        };
+        let results: BTreeMap<_, _> = response
+            .partitions
+            .iter()
+            .map(|(it, result)| ((it.topic.name(), it.partition), result))
+            .collect();
+        let topics = entries.iter().map(|(name, numbers)| {
+            let partitions = numbers.iter().map(|number| {
+                let error = match results.get(&(&**name, *number)) {
+                    Some(result) => result.as_ref().err().cloned().map(ApiError::from),
+                    None => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+                };
+                fields! { PartitionId: *number }.and(error_fields(error))
+            });
+            fields! { Topic: name.clone(), PartitionResult: partitions.collect::<Vec<_>>() }
+        });
+        fields! { ReplicaElectionResults: topics.collect::<Vec<_>>() }
     }))
 }
 
@@ -127,9 +158,12 @@ pub(super) fn alter_reassignments(
     let request = CompleteAlterPartitionReassignmentsRequest::new(named.sent.clone(), allows_change);
     Ok(Translation::forwarded(
         request,
-        move |response: Result<CompleteAlterPartitionReassignmentsResponse, ApiError>, _| {
+        move |response: Result<CompleteAlterPartitionReassignmentsResponse, ApiError>, context| {
+            let adjust: fn(_) -> _ =
+                if context.has_zookeeper() { |error| error } else { without_default_message };
             let message = response.as_ref().err().and_then(|error| error.message.clone());
-            let partitions = named.write_errors(&RESPONSE, response.map(|response| response.partitions));
+            let partitions =
+                named.write_errors(&RESPONSE, response.map(|response| response.partitions), adjust);
             partitions.and(fields! { AllowReplicationFactorChange: allows_change, ErrorMessage: message })
         },
     ))
@@ -176,7 +210,16 @@ pub(super) fn describe_producers(
     let named = Named::numbers(INDEXES.read_numbers(request, context)?);
     let request = CompleteDescribeProducersRequest::new(named.sent.keys().copied().collect());
     Ok(Translation::one(request, move |response: CompleteDescribeProducersResponse, _| {
-        named.write(&TOPICS, response.partitions, producers)
+        let explain = |partition: TopicPartition, error: KafkaError| {
+            let message =
+                default_message(error.into()).filter(|_| response.unknown_topics.contains(&partition.topic));
+            ApiError { code: error.into(), message: message.map(str::to_owned) }
+        };
+        let results = response
+            .partitions
+            .into_iter()
+            .map(|(it, result)| (it, result.map_err(|error| explain(it, error))));
+        named.write(&TOPICS, results.collect(), producers)
     }))
 }
 
@@ -214,9 +257,15 @@ fn log_dir(directory: DescribedLogDir) -> Struct {
             fields! { PartitionSize: log.size as i64, OffsetLag: log.offset_lag, IsFutureKey: log.is_future };
         keyed(log.partition, fields)
     });
-    TOPICS
-        .write(logs)
-        .and(fields! { ErrorCode: error, LogDir: directory.path, IsCordoned: directory.is_cordoned })
+    // Kafka reports the largest number for a volume that is too large to be measured.
+    let bytes = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
+    TOPICS.write(logs).and(fields! {
+        ErrorCode: error,
+        LogDir: directory.path,
+        TotalBytes: directory.space.map(|space| bytes(space.total)),
+        UsableBytes: directory.space.map(|space| bytes(space.usable)),
+        IsCordoned: directory.is_cordoned,
+    })
 }
 
 pub(super) fn describe_acls(_: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {

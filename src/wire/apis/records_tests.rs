@@ -7,7 +7,7 @@ use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::log::meta_properties::CLUSTER_ID;
-use crate::log::records;
+use crate::log::{RecordRequirements, records};
 use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{CurrentLeader, FetchMetadata, FetchResponse, FetchedPartition};
@@ -15,7 +15,7 @@ use crate::messages::list_offsets::{ListOffsetsResponse, OffsetQuery};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, OffsetsForLeaderEpochResponse};
 use crate::messages::produce::{ProduceOutcome, ProduceResponse};
 use crate::messages::{ApiKey, Request, Response};
-use crate::time::Timestamp;
+use crate::time::{Micros, Timestamp};
 use crate::wire::Refusal;
 use crate::wire::context::{Cluster, Context, Origin};
 use crate::wire::decode::Reader;
@@ -173,22 +173,49 @@ fn produce_returns_the_error_codes_of_kafka() {
 }
 
 #[test]
-fn produce_names_the_records_that_a_compacted_topic_rejects() {
-    let rejected = |keys: &[Option<&'static str>], result| -> Vec<i32> {
-        let record = |key: &Option<&'static str>| {
-            (Timestamp(5), ProducerRecord { key: key.map(Into::into), value: None, headers: Vec::new() })
+fn produce_names_the_invalid_records() {
+    let limit = Some(Micros::from_millis(10));
+    let unmet = RecordRequirements {
+        needs_key: true,
+        wall: Timestamp(100),
+        before_max: limit,
+        after_max: limit,
+        accepts_log_append_time: true,
+    };
+    let rejected = |records: &[(Option<&'static str>, i64)], error| {
+        let record = |(key, at): &(Option<&'static str>, i64)| {
+            (Timestamp(*at), ProducerRecord { key: key.map(Into::into), value: None, headers: Vec::new() })
         };
-        let set = RecordSet::build(MessageFormat::V2, &keys.iter().map(record).collect::<Vec<_>>());
-        let request = produce(1, ID, 0, bytes_of(&set));
-        let response = Client::new(ApiKey::Produce, "4.4", 10).call(request, appending(result));
+        let set = RecordSet::build(MessageFormat::V2, &records.iter().map(record).collect::<Vec<_>>());
+        let broker = |request| {
+            let Response::Produce(response) = appending(Err(error))(request) else { unreachable!() };
+            ProduceResponse { unmet: vec![(TopicPartition::new("t", 0), unmet)], ..response }.into()
+        };
+        let response =
+            Client::new(ApiKey::Produce, "4.4", 10).call(produce(1, ID, 0, bytes_of(&set)), broker);
         let response = response.unwrap().unwrap();
         let partition = &response.structs("Responses")[0].structs("PartitionResponses")[0];
-        partition.structs("RecordErrors").iter().map(|error| error.i32("BatchIndex")).collect()
+        let listed = partition.structs("RecordErrors").iter();
+        let listed = listed.map(|it| (it.i32("BatchIndex"), it.str("BatchIndexErrorMessage").to_string()));
+        (partition.str("ErrorMessage"), listed.collect::<Vec<_>>())
     };
-    let keys = [Some("a"), None, Some(""), None];
-    assert_eq!(rejected(&keys, Err(ErrorCode::INVALID_RECORD)), [1, 3]);
-    assert!(rejected(&keys, Ok(Offset(0))).is_empty());
-    assert_eq!(rejected(&[None; 10_001], Err(ErrorCode::INVALID_RECORD)).len(), 10_000);
+    let records = [(Some(""), 110), (None, 0), (Some("a"), -1), (Some("a"), 111)];
+    let (message, listed) = rejected(&records, ErrorCode::INVALID_TIMESTAMP);
+    assert_eq!(&*message, "One or more records have been rejected due to invalid timestamp");
+    let expected = [
+        (1, "Compacted topic cannot accept message without key in topic partition t-0"),
+        (
+            3,
+            "Timestamp 111 of message with offset 3 is out of range. The timestamp should be within [90, 110]",
+        ),
+    ];
+    assert_eq!(listed, expected.map(|(index, message)| (index, message.to_owned())));
+    let (message, listed) = rejected(&vec![(None, 100); 10_001], ErrorCode::INVALID_RECORD);
+    assert!(
+        message.starts_with("One or more records have been rejected due to 10001 record errors"),
+        "{message}"
+    );
+    assert_eq!(listed.len(), 10_000);
 }
 
 #[test]
@@ -241,7 +268,7 @@ fn a_client_fetches_as_a_consumer_in_every_version() {
     for (version, mut client) in Client::of_every_version(ApiKey::Fetch) {
         let broker = |request| {
             let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-            assert!(request.reads_last_stable_offset);
+            assert!(request.is_from_real_client);
             let request = request.fetch;
             assert_eq!((request.replica, request.min_bytes, request.rack), (BrokerId::NONE, 0, None));
             let asked = request.partitions[0];
@@ -262,23 +289,50 @@ fn a_client_fetches_as_a_consumer_in_every_version() {
 }
 
 #[test]
-fn the_metadata_log_and_unknown_topic_ids_reach_neither_the_broker_nor_a_session() {
-    let broker = |request| {
-        let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-        assert!(request.reads_last_stable_offset);
-        let request = request.fetch;
+fn the_metadata_log_reaches_neither_the_broker_nor_a_session() {
+    let broker = |request: Request| {
+        let request = request.as_fetch().unwrap();
         assert_eq!(
             (request.partitions.len(), request.session.unwrap().epoch),
             (0, FetchMetadata::FINAL_EPOCH)
         );
         FetchResponse::of(Vec::new()).into()
     };
-    for (version, code) in [(12, 3), (18, 100)] {
-        let mut client = Client::new(ApiKey::Fetch, "4.4", version);
-        let mut call =
-            |epoch| client.call(fetch("__cluster_metadata", TopicId(1), epoch), broker).unwrap().unwrap();
-        assert_eq!(first_fetched(&call(0)).i16("ErrorCode"), code);
-        assert_eq!(call(1).i16("ErrorCode"), KafkaError::FetchSessionIdNotFound.code());
+    let mut client = Client::new(ApiKey::Fetch, "4.4", 12);
+    let mut call = |epoch| client.call(fetch("__cluster_metadata", ID, epoch), broker).unwrap().unwrap();
+    assert_eq!(first_fetched(&call(0)).i16("ErrorCode"), 3);
+    assert_eq!(call(1).i16("ErrorCode"), KafkaError::FetchSessionIdNotFound.code());
+}
+
+#[test]
+fn a_session_holds_an_unknown_topic_id() {
+    let (mut client, held) = (Client::new(ApiKey::Fetch, "4.4", 18), std::cell::Cell::new(None));
+    let broker = |request: Request| {
+        held.set(held.get().or_else(|| Some(request.as_fetch()?.partitions[0].partition)));
+        let Response::Fetch(mut response) = fetched(None) else { unreachable!() };
+        let (partition, mut codes) = (held.get().unwrap(), ErrorCodes::NONE);
+        response.partitions[0].partition = partition;
+        response.partitions[0].error = Some(codes.store(partition, ErrorCode::UNKNOWN_TOPIC_ID));
+        Response::with_codes(response, codes)
+    };
+    for request in [fetch("", TopicId(9), 1), fields! { SessionEpoch: 2 }] {
+        let response = client.call(request, broker).unwrap().unwrap();
+        assert_eq!(response.structs("Responses")[0].uuid("TopicId"), 9);
+        assert_eq!(first_fetched(&response).i16("ErrorCode"), 100);
+        assert!(!first_fetched(&response).is_null("AbortedTransactions"));
+    }
+}
+
+#[test]
+fn list_offsets_rejects_a_repeated_partition_once_from_4_0() {
+    for (release, expected) in [("3.9", vec![42, 42]), ("4.0", vec![42])] {
+        let topic = fields! { Name: "t", Partitions: vec![fields! { Timestamp: -9 }; 2] };
+        let broker = |_| ListOffsetsResponse { partitions: Vec::new() }.into();
+        let response =
+            Client::new(ApiKey::ListOffsets, release, 7).call(fields! { Topics: vec![topic] }, broker);
+        let response = response.unwrap().unwrap();
+        let partitions = response.structs("Topics")[0].structs("Partitions").iter();
+        assert_eq!(partitions.map(|it| it.i16("ErrorCode")).collect::<Vec<_>>(), expected);
     }
 }
 
@@ -289,7 +343,7 @@ fn a_session_follows_a_topic_to_its_new_id() {
     let forgotten = fields! { ForgottenTopicsData: vec![fields! { TopicId: ID, Partitions: vec![0, 1] }] };
     let broker = |request| {
         let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-        assert!(request.reads_last_stable_offset);
+        assert!(request.is_from_real_client);
         let request = request.fetch;
         assert_eq!(request.forgotten, [TopicPartition::new("t", 1)]);
         fetched(None)

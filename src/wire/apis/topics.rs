@@ -4,11 +4,11 @@
 //! The other entries are sent to the broker in one request.
 
 use super::configs::config_fields;
-use super::{Translation, error_fields, topic_id};
+use super::{Translation, default_message, error_fields, topic_id, without_default_message};
 use crate::admin::validate_topic_name;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
-use crate::ids::{BrokerId, Topic};
+use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
 use crate::messages::complete_create_partitions::{
     CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
@@ -21,38 +21,38 @@ use crate::messages::complete_delete_topics::{
 };
 use crate::messages::create_partitions::CreatePartitionsRequest;
 use crate::time::Micros;
-use crate::wire::Refusal;
 use crate::wire::context::{Context, MOST_TOPIC_NAMES};
 use crate::wire::value::Struct;
-use std::collections::BTreeMap;
+use crate::wire::{MOST_REQUESTS, Refusal};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most topics in one CreateTopics request. The response lists all settings of each topic.
 const MOST_NEW_TOPICS: usize = 5_000;
 
+/// The message with which a KRaft controller rejects a topic that a request names twice.
+const DUPLICATE_NAME: &str = "Duplicate topic name.";
+
 /// The first DeleteTopics version that can report TOPIC_DELETION_DISABLED.
 const HAS_DELETION_DISABLED: i16 = 3;
-
-/// The error for a topic setting whose value is null.
-const NULL_SETTING: &[(Release, KafkaError)] =
-    &[(Release::FIRST, KafkaError::InvalidRequest), (Release::new(3, 3, 0), KafkaError::InvalidConfig)];
 
 /// The topic entries of a request. `K` identifies a topic in the client's response. The value is the topic's key `S` in
 /// the request to the broker, or the error that prevents sending the topic.
 type Entries<K, S> = BTreeMap<K, Result<S, ApiError>>;
 
-/// Translates each topic entry of a request with `translate`. A topic that occurs more than once gets an error.
+/// Translates each topic entry of a request with `translate`. A topic that occurs more than once gets
+/// INVALID_REQUEST, with the message that `duplicate` returns.
 fn entries<K: Ord, T, S>(
     all: impl Iterator<Item = (K, T)>,
+    duplicate: impl Fn(&K) -> &'static str,
     mut translate: impl FnMut(&K, T) -> Result<S, ApiError>,
 ) -> Entries<K, S> {
     let mut unique = BTreeMap::new();
     for (key, entry) in all {
         unique.entry(key).and_modify(|only| *only = None).or_insert(Some(entry));
     }
-    let duplicate = || ApiError::new(KafkaError::InvalidRequest, "Duplicate topic name.");
     let translated = |(key, only): (K, Option<T>)| {
-        let result = only.ok_or_else(duplicate).and_then(|entry| translate(&key, entry));
+        let result = only.ok_or_else(|| invalid(duplicate(&key))).and_then(|entry| translate(&key, entry));
         (key, result)
     };
     unique.into_iter().map(translated).collect()
@@ -72,6 +72,10 @@ fn results<K, S: Ord, R>(
         });
         (key, result)
     })
+}
+
+fn invalid(message: &str) -> ApiError {
+    ApiError::new(KafkaError::InvalidRequest, message)
 }
 
 fn by_name(request: &Struct) -> impl Iterator<Item = (Arc<str>, &Struct)> {
@@ -101,21 +105,31 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
     let mut create = CompleteCreateTopicsRequest::default();
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
     let era = Era::of(context.release);
-    let entries = entries(by_name(request), |name, entry| {
-        if request.structs("Topics").len() > MOST_NEW_TOPICS {
-            let message =
-                format!("Trial allows at most {MOST_NEW_TOPICS} topics in one CreateTopics request.");
-            return Err(ApiError::new(KafkaError::PolicyViolation, message));
-        }
-        validate_topic_name(name, &era)?;
-        check_memory(context)?;
-        let topic = context.topic(name).map_err(|error| {
-            ApiError::new(error, format!("Trial allows at most {MOST_TOPIC_NAMES} different topic names."))
-        })?;
-        create.topics.insert(topic, new_topic(entry, context.release)?);
-        Ok(topic)
-    });
-    Ok(Translation::forwarded(create, |response: Result<CompleteCreateTopicsResponse, _>, context| {
+    let duplicate =
+        if context.has_zookeeper() { "Found multiple entries for this topic." } else { DUPLICATE_NAME };
+    let repeated = repeated_names(request, context);
+    let entries = entries(
+        by_name(request),
+        |_| duplicate,
+        |name, entry| {
+            if request.structs("Topics").len() > MOST_NEW_TOPICS {
+                let message =
+                    format!("Trial allows at most {MOST_NEW_TOPICS} topics in one CreateTopics request.");
+                return Err(ApiError::new(KafkaError::PolicyViolation, message));
+            }
+            validate_topic_name(name, &era)?;
+            check_memory(context)?;
+            let topic = context.topic(name).map_err(|error| {
+                ApiError::new(
+                    error,
+                    format!("Trial allows at most {MOST_TOPIC_NAMES} different topic names."),
+                )
+            })?;
+            create.topics.insert(topic, new_topic(entry, context));
+            Ok(topic)
+        },
+    );
+    Ok(Translation::forwarded(create, move |response: Result<CompleteCreateTopicsResponse, _>, context| {
         let topics = results(entries, response.map(|response| response.topics)).map(|(name, result)| {
             let (topic, created) = match result {
                 Ok(created) => created,
@@ -132,76 +146,176 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
                 Configs: created.configs.iter().map(config_fields).collect::<Vec<_>>(),
             })
         });
-        fields! { Topics: topics.collect::<Vec<_>>() }
+        let again = repeated
+            .into_iter()
+            .map(|name| fields! { Name: name }.and(error_fields(Some(invalid(duplicate)))));
+        fields! { Topics: topics.chain(again).collect::<Vec<_>>() }
     }))
 }
 
-fn new_topic(entry: &Struct, release: Release) -> Result<NewTopic, ApiError> {
+/// Returns the names that get a further result. With ZooKeeper, each entry of a CreateTopics request has a result.
+fn repeated_names(request: &Struct, context: &Context<'_>) -> Vec<Arc<str>> {
+    let mut seen = BTreeSet::new();
+    let names = by_name(request).map(|(name, _)| name).take(MOST_NEW_TOPICS);
+    names.filter(|name| context.has_zookeeper() && !seen.insert(name.clone())).collect()
+}
+
+fn new_topic(entry: &Struct, context: &Context<'_>) -> NewTopic {
     let mut topic = NewTopic::new(entry.i32("NumPartitions"), entry.i16("ReplicationFactor"));
     for setting in entry.structs("Configs") {
-        let name = setting.str("Name");
-        let Some(value) = setting.nullable_str("Value") else {
-            let error = release.look_up(NULL_SETTING).expect("the table has an entry for the first release");
-            return Err(ApiError::new(*error, format!("Null value not supported for topic configs: {name}")));
-        };
-        topic.settings.insert(name.to_string(), value.to_string());
+        let name = setting.str("Name").to_string();
+        match setting.nullable_str("Value") {
+            Some(value) => topic.settings.extend([(name, value.to_string())]),
+            None => topic.null_settings.push(name),
+        }
     }
     for assignment in entry.structs("Assignments") {
         let partition = assignment.i32("PartitionIndex");
-        if topic.assignment.insert(partition, broker_ids(assignment)).is_some() {
-            let message = format!("Found multiple manual partition assignments for partition {partition}");
-            return Err(ApiError::new(KafkaError::InvalidReplicaAssignment, message));
+        // With ZooKeeper, the last assignment of a partition counts.
+        if topic.assignment.contains_key(&partition) && !context.has_zookeeper() {
+            topic.repeated_partition = Some(partition);
+            break;
         }
+        topic.assignment.insert(partition, broker_ids(assignment));
     }
-    Ok(topic)
+    topic
 }
 
+/// The name and the id in an entry of a DeleteTopics request. A valid entry has one of them.
+type NameAndId = (Option<Arc<str>>, Option<TopicId>);
+
 pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut delete = CompleteDeleteTopicsRequest { timeout: timeout(request), ..Default::default() };
     let names = request.strs("TopicNames").into_iter().map(|name| (Some(name), None));
-    let keys = names
-        .chain(request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), topic_id(topic))));
-    let entries = entries(keys.map(|key| (key, ())), |key, ()| {
-        let invalid = |message: &str| Err(ApiError::new(KafkaError::InvalidRequest, message));
-        let key = match key {
-            (Some(name), None) => TopicKey::Name(existing_topic(name, context)?),
-            (None, Some(id)) => TopicKey::Id(*id),
-            (Some(_), Some(_)) => return invalid("You may not specify both topic name and topic id."),
-            (None, None) => return invalid("Neither topic name nor id were specified."),
-        };
-        delete.topics.insert(key);
-        Ok(key)
-    });
-    Ok(Translation::forwarded(delete, |response: Result<CompleteDeleteTopicsResponse, _>, context| {
-        let all = results(entries, response.map(|response| response.topics));
-        let topics = all.map(|((name, id), result)| match result {
-            Ok((_, (topic, id))) => fields! { Name: topic, TopicId: id },
-            Err(mut error) => {
-                if error.code == ErrorCode::TOPIC_DELETION_DISABLED && context.version < HAS_DELETION_DISABLED
-                {
-                    error.code = KafkaError::InvalidRequest.into();
-                }
-                fields! { Name: name, TopicId: id }.and(error_fields(Some(error)))
+    let others = request.structs("Topics").iter().map(|topic| (topic.nullable_str("Name"), topic_id(topic)));
+    let listed: Vec<NameAndId> = names.chain(others).collect();
+    if listed.len() > MOST_REQUESTS {
+        return Err(Refusal::new(format!("DeleteTopics names more than {MOST_REQUESTS} topics")));
+    }
+    let delete = CompleteDeleteTopicsRequest { timeout: timeout(request), ..Default::default() };
+    Ok(match context.has_zookeeper() {
+        true => delete_with_zookeeper(listed, delete, context),
+        false => delete_with_kraft(listed, delete, context),
+    })
+}
+
+/// Returns the key under which the broker is asked to delete a topic, and adds it to the request.
+fn add_deletion(
+    entry: &NameAndId,
+    delete: &mut CompleteDeleteTopicsRequest,
+    context: &mut Context<'_>,
+) -> Result<TopicKey, ApiError> {
+    let key = match entry {
+        (Some(name), None) => TopicKey::Name(existing_topic(name, context)?),
+        (None, Some(id)) => TopicKey::Id(*id),
+        (Some(_), Some(_)) => return Err(invalid("You may not specify both topic name and topic id.")),
+        (None, None) => return Err(invalid("Neither topic name nor id were specified.")),
+    };
+    delete.topics.insert(key);
+    Ok(key)
+}
+
+fn deletion_error((name, id): NameAndId, mut error: ApiError, context: &Context<'_>) -> Struct {
+    if error.code == ErrorCode::TOPIC_DELETION_DISABLED && context.version < HAS_DELETION_DISABLED {
+        error.code = KafkaError::InvalidRequest.into();
+    }
+    fields! { Name: name, TopicId: id }.and(error_fields(Some(error)))
+}
+
+/// Translates DeleteTopics for ZooKeeper mode, where each entry has a result without a message.
+fn delete_with_zookeeper(
+    listed: Vec<NameAndId>,
+    mut delete: CompleteDeleteTopicsRequest,
+    context: &mut Context<'_>,
+) -> Translation {
+    let has_both = listed.iter().any(|(name, id)| name.is_some() && id.is_some());
+    let mut send = |entry: &NameAndId| match entry {
+        _ if has_both => Err(ErrorCode::INVALID_REQUEST),
+        (None, None) => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+        _ => add_deletion(entry, &mut delete, context).map_err(|error| error.code),
+    };
+    let sent: Vec<_> = listed.iter().map(&mut send).collect();
+    Translation::one(delete, |response: CompleteDeleteTopicsResponse, context| {
+        let topics = listed.into_iter().zip(sent).map(|(entry, sent)| {
+            match sent.and_then(|key| response.topics[&key].as_ref().map_err(|error| error.code)) {
+                Ok((topic, id)) => fields! { Name: *topic, TopicId: *id },
+                Err(code) => deletion_error(entry, code.into(), context),
             }
         });
         fields! { Responses: topics.collect::<Vec<_>>() }
-    }))
+    })
+}
+
+/// Translates DeleteTopics for KRaft, where the valid entries for one topic share a result.
+fn delete_with_kraft(
+    listed: Vec<NameAndId>,
+    mut delete: CompleteDeleteTopicsRequest,
+    context: &mut Context<'_>,
+) -> Translation {
+    let (valid, malformed): (Vec<_>, Vec<_>) =
+        listed.into_iter().partition(|(name, id)| name.is_some() != id.is_some());
+    let mut topics = Vec::new();
+    for entry in malformed {
+        let error = add_deletion(&entry, &mut delete, context).err();
+        topics.extend(error.map(|error| deletion_error(entry, error, context)));
+    }
+    let entries = entries(
+        valid.into_iter().map(|entry| (entry, ())),
+        |(name, _)| if name.is_some() { DUPLICATE_NAME } else { "Duplicate topic id." },
+        |entry, ()| add_deletion(entry, &mut delete, context),
+    );
+    Translation::forwarded(delete, |response: Result<CompleteDeleteTopicsResponse, ApiError>, context| {
+        // The controller rejects both entries of a topic that is named by name and by id. Kafka reports them as one.
+        let is_twice = |key: &TopicKey| {
+            let result = response.as_ref().ok().and_then(|response| response.topics.get(key));
+            result.is_some_and(|it| it.as_ref().is_err_and(|error| error.code == ErrorCode::INVALID_REQUEST))
+        };
+        let twice: BTreeMap<NameAndId, TopicKey> = entries
+            .iter()
+            .filter_map(|(entry, sent)| Some((entry.clone(), sent.clone().ok().filter(is_twice)?)))
+            .collect();
+        for (entry, result) in results(entries, response.map(|response| response.topics)) {
+            topics.push(match (result, twice.get(&entry)) {
+                (Ok((_, (topic, id))), _) => fields! { Name: topic, TopicId: id },
+                (Err(_), Some(TopicKey::Id(_))) => continue,
+                (Err(error), Some(TopicKey::Name(topic))) => {
+                    deletion_error((entry.0, context.ids_of(*topic).last().copied()), error, context)
+                }
+                (Err(ApiError { code, message }), None) => {
+                    let message = message.or_else(|| default_message(code).map(str::to_owned));
+                    deletion_error(entry, ApiError { code, message }, context)
+                }
+            });
+        }
+        fields! { Responses: topics }
+    })
 }
 
 pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut create = CompleteCreatePartitionsRequest::default();
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
-    let entries = entries(by_name(request), |name, entry| {
-        check_memory(context)?;
-        let topic = existing_topic(name, context)?;
-        let assignment = entry.structs("Assignments").iter().map(broker_ids).collect();
-        let assignment = (!entry.is_null("Assignments")).then_some(assignment);
-        create.topics.insert(topic, CreatePartitionsRequest { topic, count: entry.i32("Count"), assignment });
-        Ok(topic)
-    });
+    let duplicate = if context.has_zookeeper() { "Duplicate topic in request." } else { DUPLICATE_NAME };
+    let entries = entries(
+        by_name(request),
+        |_| duplicate,
+        |name, entry| {
+            check_memory(context)?;
+            let topic = existing_topic(name, context).map_err(|error| match context.has_zookeeper() {
+                true => ApiError::new(error.code, format!("The topic '{name}' does not exist.")),
+                false => error,
+            })?;
+            let assignment = entry.structs("Assignments").iter().map(broker_ids).collect();
+            let assignment = (!entry.is_null("Assignments")).then_some(assignment);
+            create
+                .topics
+                .insert(topic, CreatePartitionsRequest { topic, count: entry.i32("Count"), assignment });
+            Ok(topic)
+        },
+    );
     Ok(Translation::forwarded(create, |response: Result<CompleteCreatePartitionsResponse, _>, _| {
         let all = results(entries, response.map(|response| response.topics));
-        let topics = all.map(|(name, result)| fields! { Name: name }.and(error_fields(result.err())));
+        let topics = all.map(|(name, result)| {
+            fields! { Name: name }.and(error_fields(result.err().map(without_default_message)))
+        });
         fields! { Results: topics.collect::<Vec<_>>() }
     }))
 }
@@ -210,7 +324,7 @@ pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> 
 mod tests {
     use super::*;
     use crate::command::OperatorError;
-    use crate::ids::TopicId;
+    use crate::era::Release;
     use crate::messages::create_topics::CreateTopicsResponse;
     use crate::messages::{Request, Response};
     use crate::wire::context::{Cluster, Origin};
@@ -253,10 +367,11 @@ mod tests {
         let (sent, codes) = time_out(create_topics, request, "Topics", &mut Cluster::default());
         assert_eq!(
             codes,
-            [InvalidTopic, InvalidConfig, RequestTimedOut, InvalidRequest].map(KafkaError::code)
+            [InvalidTopic, RequestTimedOut, RequestTimedOut, InvalidRequest].map(KafkaError::code)
         );
         let Request::CompleteCreateTopics(sent) = sent else { panic!("{sent:?}") };
-        assert_eq!(sent.topics.into_keys().collect::<Vec<_>>(), [Topic::new("sent")]);
+        assert_eq!(sent.topics[&Topic::new("null")].null_settings, ["retention.ms"]);
+        assert_eq!(sent.topics.len(), 2);
     }
 
     #[test]
@@ -280,7 +395,46 @@ mod tests {
         let (_, codes) = time_out(delete_topics, request, "Responses", &mut Cluster::default());
         assert_eq!(
             codes,
-            [InvalidRequest, RequestTimedOut, RequestTimedOut, InvalidRequest].map(KafkaError::code)
+            [InvalidRequest, InvalidRequest, RequestTimedOut, RequestTimedOut].map(KafkaError::code)
         );
+    }
+
+    /// Returns the name, id and error code of each result of a DeleteTopics request. The broker has the topic `t` with
+    /// the id 1, and responds with `result` for it.
+    fn deleted(
+        has_zookeeper: bool,
+        topics: &[(Option<&str>, u128)],
+        result: Result<(), KafkaError>,
+    ) -> Vec<(Option<Arc<str>>, u128, i16)> {
+        let mut cluster = Cluster::default();
+        cluster.has_zookeeper = has_zookeeper;
+        let origin =
+            Origin { broker: BrokerId(1), release: Release::new(3, 9, 1), version: 6, client_id: "".into() };
+        let context = &mut Context::new(origin, &mut cluster);
+        context.learn_topic_id(Topic::new("t"), TopicId(1));
+        let topics: Vec<_> =
+            topics.iter().map(|(name, id)| fields! { Name: *name, TopicId: TopicId(*id) }).collect();
+        let request = fields! { Topics: topics, TopicNames: Vec::<&str>::new(), TimeoutMs: 0 };
+        let Translation { requests, respond } = delete_topics(&request, context).unwrap();
+        let [Request::CompleteDeleteTopics(sent)] = &requests[..] else { panic!("{requests:?}") };
+        let result = result.map(|()| (Topic::new("t"), None)).map_err(ApiError::from);
+        let topics = sent.topics.iter().map(|key| (*key, result.clone())).collect();
+        let response =
+            respond(vec![CompleteDeleteTopicsResponse { topics }.into()], context).unwrap().unwrap();
+        let row = |it: &Struct| {
+            let id = if it.is_null("TopicId") { 0 } else { it.uuid("TopicId") };
+            (it.nullable_str("Name"), id, it.find("ErrorCode").map_or(0, |_| it.i16("ErrorCode")))
+        };
+        response.structs("Responses").iter().map(row).collect()
+    }
+
+    #[test]
+    fn the_two_kinds_of_controller_answer_repeated_deletions_differently() {
+        let (t, by_name) = (|| Some(Arc::from("t")), (Some("t"), 0));
+        assert_eq!(deleted(false, &[by_name, by_name], Ok(())), [(t(), 0, 42)]);
+        assert_eq!(deleted(true, &[by_name, by_name], Ok(())), [(t(), 0, 0), (t(), 0, 0)]);
+        assert_eq!(deleted(false, &[by_name, (None, 1)], Err(KafkaError::InvalidRequest)), [(t(), 1, 42)]);
+        assert_eq!(deleted(false, &[(None, 0), (None, 0)], Ok(())), [(None, 0, 42), (None, 0, 42)]);
+        assert_eq!(deleted(true, &[by_name, (Some("t"), 1)], Ok(())), [(t(), 0, 42), (t(), 1, 42)]);
     }
 }

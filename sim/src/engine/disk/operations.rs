@@ -5,11 +5,18 @@ use super::entries::Entry;
 use super::file::File;
 use super::{NAME_COST, SimDisk, Truncation};
 use bytes::Bytes;
-use kafka::disk::{Disk, DiskError, Extent, FileId};
+use kafka::disk::{Disk, DiskError, Extent, FileId, Space};
 use kafka::time::Timestamp;
 use std::sync::Arc;
 
 impl Disk for SimDisk {
+    fn space(&self, directory: &str) -> Space {
+        let volume = self.volume_state(directory);
+        let free =
+            volume.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(self.bytes_in(directory)));
+        Space { total: volume.capacity.unwrap_or(u64::MAX), usable: if volume.full { 0 } else { free } }
+    }
+
     fn create_directory(&mut self, path: &str) -> Result<(), DiskError> {
         self.charge(NAME_COST);
         self.check_path(path, true)?;

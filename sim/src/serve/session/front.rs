@@ -105,6 +105,7 @@ impl<'a> Front<'a> {
     ) -> Result<(), String> {
         let node = world.nodes.broker_node(broker).ok_or_else(|| format!("there is no broker {broker}"))?;
         let release = world.nodes.slot(node).era.release;
+        self.translator.set_has_zookeeper(world.nodes.has_zookeeper());
         let call = self.translator.decode(broker, release, frame).map_err(|refusal| refusal.to_string())?;
         let simulated = match self.simulated.get(&real) {
             Some(simulated) => *simulated,

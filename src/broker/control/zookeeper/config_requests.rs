@@ -9,7 +9,7 @@ use crate::admin::topic_config::AlterTopicConfig;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::data_plane::DataPlane;
 use crate::common::znode::broker_entity;
-use crate::config::{ConfigDescriber, StoredSettings};
+use crate::config::{ConfigDescriber, StoredSettings, TieredStorage};
 use crate::ids::{BrokerId, Topic};
 use crate::messages::Form;
 use crate::messages::describe_configs::DescribeConfigsRequest;
@@ -76,7 +76,11 @@ impl ZooKeeperControl {
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let tool = Box::new(AlterTopicConfig::of_request(alteration.clone()));
+        let tiered_storage = match form {
+            Form::Complete => TieredStorage::of(&data.config, &data.era),
+            Form::Short => TieredStorage::Accepted,
+        };
+        let tool = Box::new(AlterTopicConfig::of_request(alteration.clone(), tiered_storage));
         self.continue_config_request(
             ConfigRequest::Alter(reply_to, form, alteration, tool),
             Vec::new(),

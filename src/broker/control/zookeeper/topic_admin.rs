@@ -14,7 +14,7 @@ use crate::admin::tool::Next;
 use crate::admin::{delete_topic, new_topic, topic_name};
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::data_plane::DataPlane;
-
+use crate::config::TieredStorage;
 use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
@@ -163,9 +163,12 @@ impl Operation {
                 format!("Topic '{topic}' already exists."),
             ));
         }
+        new_topic::check_null_settings(&new, &data.era)?;
         let placement = new_topic::placement(&new, &data.config, &data.era)?;
         let created = new_topic::created(&new, &placement);
-        let change = Change::Create(CreateTopic::new(topic, placement, new.settings), created.partitions);
+        let create = CreateTopic::new(topic, placement, new.settings);
+        let create = create.of_request(TieredStorage::of(&data.config, &data.era));
+        let change = Change::Create(create, created.partitions);
         self.unwritten.push_back((topic, change));
         Ok(created)
     }

@@ -2,15 +2,15 @@
 
 use super::bench::{Bench, t};
 use crate::command::ProducerRecord;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicPartition};
-use crate::log::batch::{RecordBatch, RecordSet};
-use crate::log::records;
+use crate::log::batch::{BatchHeader, RecordBatch, RecordSet, RejectedBy};
+use crate::log::records::{self, ControlRecord, LOG_APPEND_TIME};
 use crate::messages::Response;
 use crate::messages::delete_records::DeleteRecordsRequest;
-use crate::messages::fetch::{FetchMetadata, FetchRequest};
+use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse, IsolationLevel};
 use crate::messages::list_offsets::{ListOffsetsRequest, OffsetQuery};
-use crate::messages::produce::{Acks, ProduceRequest};
+use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest};
 use crate::messages::segment_offsets::SegmentOffsetsRequest;
 use crate::time::{Micros, Timestamp};
 
@@ -159,4 +159,105 @@ fn list_offsets_version_0_stops_at_the_high_watermark() {
         let Some(Response::SegmentOffsets(response)) = broker.answer(number) else { panic!("no response") };
         assert_eq!(response.partitions, [(t(0), Ok(expected))], "{query:?}");
     }
+}
+
+fn outcome(broker: &mut Bench, records: impl Into<RecordSet>) -> ProduceOutcome {
+    let number = send(broker, Acks::Leader, vec![(t(0), records.into())]);
+    let Some(Response::Produce(mut response)) = broker.answer(number) else { panic!("no response") };
+    response.partitions.remove(0)
+}
+
+#[test]
+fn a_duplicate_gets_the_timestamp_of_the_stored_batch() {
+    let mut broker = leader("4.4", &[1]);
+    let batch = records::numbered(&timed(&[5, 7]), (1, 0), 0);
+    assert_eq!(outcome(&mut broker, batch.clone()).log_append_time, None);
+    assert_eq!(outcome(&mut broker, batch).log_append_time, Some(Timestamp(7)));
+}
+
+#[test]
+fn only_unexpected_errors_come_with_the_log_start_offset() {
+    use KafkaError::*;
+    let mut broker = leader("4.4", &[1]);
+    let mut rejected = |error, by| {
+        let outcome = outcome(&mut broker, RecordSet::rejected(error, by));
+        (outcome.result.unwrap_err(), outcome.log_start_offset)
+    };
+    assert_eq!(rejected(InvalidRecord, RejectedBy::Leader), (InvalidRecord, Some(Offset(0))));
+    assert_eq!(rejected(CorruptMessage, RejectedBy::LeaderIfFitting(100)), (CorruptMessage, None));
+    assert_eq!(rejected(InvalidRecord, RejectedBy::LeaderIfFitting(2 << 20)), (MessageTooLarge, None));
+    broker.follow(t(0), 2, 2);
+    assert_eq!(outcome(&mut broker, timed(&[1])).log_start_offset, None);
+}
+
+#[test]
+fn a_producer_whose_batches_have_no_epoch_is_unknown() {
+    let mut broker = leader("4.4", &[1]);
+    for (epoch, sequence, offset) in [(-1, 0, 0), (-1, 7, 1), (0, 3, 2)] {
+        let batch = records::numbered(&timed(&[1]), (1, epoch), sequence);
+        assert_eq!(write(&mut broker, batch), Some(Ok(Offset(offset))));
+    }
+}
+
+#[test]
+fn a_create_time_topic_accepts_and_clears_the_log_append_time_flag_from_3_6() {
+    let plain = timed(&[1, 2]);
+    let flagged =
+        records::seal(BatchHeader { attributes: LOG_APPEND_TIME, ..plain.header }, plain.records.clone());
+    assert_eq!(write(&mut leader("3.5", &[1]), flagged.clone()), Some(Err(KafkaError::InvalidTimestamp)));
+    let mut broker = leader("3.6", &[1]);
+    assert_eq!(write(&mut broker, flagged), Some(Ok(Offset(0))));
+    let fetch = broker.fetch(-1, t(0), 0);
+    assert_eq!(broker.fetched(fetch).unwrap().records[0].header.crc, plain.header.crc);
+}
+
+/// Returns a real consumer's request that waits up to 500 ms for any data.
+fn real_fetch(partitions: &[FetchPartition]) -> FetchRequest {
+    let request = Bench::fetch_request(-1, Bench::asked(t(0), 0));
+    FetchRequest { replica_epoch: FetchRequest::REAL_CLIENT, partitions: partitions.to_vec(), ..request }
+}
+
+fn fetch_response(broker: &mut Bench, request: FetchRequest, version: i16) -> FetchResponse {
+    let number = broker.send_version(request.into(), version);
+    let Some(Response::Fetch(response)) = broker.answer(number) else { panic!("no response") };
+    response
+}
+
+#[test]
+fn an_unknown_partition_does_not_end_the_wait_for_a_known_one() {
+    let mut broker = leader("4.4", &[1]);
+    let (known, unknown) = (Bench::asked(t(0), 0), Bench::asked(t(2_000_000_000), 0));
+    assert_eq!(fetch_response(&mut broker, real_fetch(&[unknown]), 12).partitions.len(), 1);
+    let waiting = broker.send_version(real_fetch(&[unknown, known]).into(), 12);
+    assert!(broker.answer(waiting).is_none());
+    write(&mut broker, timed(&[1]));
+    assert_eq!(broker.fetched(waiting).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
+}
+
+#[test]
+fn a_session_keeps_to_names_and_reads_its_last_partition_once_more() {
+    let mut broker = leader("4.4", &[1]);
+    write(&mut broker, timed(&[1]));
+    let request = |session| FetchRequest { session: Some(session), ..real_fetch(&[Bench::asked(t(0), 0)]) };
+    let session = fetch_response(&mut broker, request(FetchMetadata::INITIAL), 12).session;
+    let next = request(FetchMetadata { session, epoch: 1 });
+    let by_id = fetch_response(&mut broker, next.clone(), 13);
+    assert_eq!(by_id.error_code(), Some(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR));
+    let last = fetch_response(&mut broker, FetchRequest { forgotten: vec![t(0)], ..next }, 12);
+    assert_eq!((last.session, last.partitions[0].records.len()), (FetchMetadata::NO_SESSION, 1));
+}
+
+#[test]
+fn a_short_read_lists_the_aborted_transactions_up_to_the_next_index_entry() {
+    let mut broker = leader("4.4", &[1]);
+    broker.lead(t(1), 1, &[1]);
+    send(&mut broker, Acks::Leader, vec![(t(1), timed(&[1]).into())]);
+    write(&mut broker, timed(&[1]));
+    write(&mut broker, records::transactional(&records::numbered(&timed(&[1]), (7, 0), 0), (7, 0)));
+    write(&mut broker, ControlRecord::Abort { coordinator_epoch: 0 }.build(7, 0, Timestamp(1)).unwrap());
+    let short = [t(0), t(1)].map(|partition| FetchPartition { max_bytes: 1, ..Bench::asked(partition, 0) });
+    let request = FetchRequest { isolation: IsolationLevel::ReadCommitted, ..real_fetch(&short) };
+    let response = fetch_response(&mut broker, request, 12);
+    assert_eq!((response.partitions[0].records.len(), response.partitions[0].aborted.len()), (1, 1));
+    assert_eq!((response.withheld, response.cut_off), (vec![t(1)], 0));
 }
