@@ -4,20 +4,15 @@
 use crate::scenarios::file::strict_schema;
 use crate::scenarios::source::{Path, Segment};
 use serde_json::Value;
+use std::collections::{BTreeSet, VecDeque};
 
 /// Describes which integers are valid at the JSON path `path` of a scenario file, for an error message. `kind` is the
 /// name of the Rust type that serde expected there. Returns `None` if `kind` is not an integer type.
 pub fn expected(path: &Path, kind: &str) -> Option<String> {
     let (least, most) = bounds(kind)?;
     let schema = strict_schema();
-    let mut here = forms(&schema, &schema);
-    for segment in path.segments() {
-        here = here
-            .into_iter()
-            .flat_map(|form| part(form, segment))
-            .flat_map(|part| forms(&schema, part))
-            .collect();
-    }
+    let descend = |here: Vec<_>, segment| forms_of_part(&schema, &here, segment);
+    let here = path.segments().iter().fold(forms(&schema, [&schema]), descend);
     let is_number = |kind: &Value| {
         kind == "integer" || kind.as_array().is_some_and(|all| all.iter().any(|one| one == "integer"))
     };
@@ -41,29 +36,34 @@ fn bounds(kind: &str) -> Option<(i128, i128)> {
     })
 }
 
-/// Returns the JSON Schema `schema` and all schemas that it includes, directly or indirectly, through `$ref`, `anyOf`,
-/// `oneOf` or `allOf`. Each schema is returned only once, because references can form cycles.
-pub(super) fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
-    let mut found = vec![schema];
-    let mut next = 0;
-    while let Some(schema) = found.get(next).copied() {
-        let referred = schema.get("$ref").and_then(Value::as_str);
-        let referred = referred.and_then(|to| root.pointer(to.trim_start_matches('#')));
-        let others =
-            ["anyOf", "oneOf", "allOf"].iter().filter_map(|key| schema.get(key)?.as_array()).flatten();
-        for other in referred.into_iter().chain(others) {
-            if !found.iter().any(|known| std::ptr::eq(*known, other)) {
-                found.push(other);
-            }
+/// Returns the JSON Schemas `schemas` and all schemas that they include, directly or indirectly, through `$ref`,
+/// `anyOf`, `oneOf` or `allOf`. Each schema is returned only once: references can form cycles, and duplicates would
+/// multiply with each level of nested steps.
+pub(super) fn forms<'a>(root: &'a Value, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
+    let (mut found, mut known) = (Vec::new(), BTreeSet::new());
+    let mut left = VecDeque::from_iter(schemas);
+    while let Some(schema) = left.pop_front() {
+        if !known.insert(std::ptr::from_ref(schema)) {
+            continue;
         }
-        next += 1;
+        found.push(schema);
+        let referred = schema.get("$ref").and_then(Value::as_str);
+        left.extend(referred.and_then(|to| root.pointer(to.trim_start_matches('#'))));
+        left.extend(
+            ["anyOf", "oneOf", "allOf"].iter().filter_map(|key| schema.get(key)?.as_array()).flatten(),
+        );
     }
     found
 }
 
+/// Returns the [`forms`] that the part `segment` of a value can have, if that value has one of the forms `allowed`.
+pub(super) fn forms_of_part<'a>(root: &'a Value, allowed: &[&'a Value], segment: &Segment) -> Vec<&'a Value> {
+    forms(root, allowed.iter().filter_map(|form| part(form, segment)))
+}
+
 /// Descends one level in the JSON Schema `form`. If `segment` is an object key, returns the schema of that key's value.
 /// If `segment` is a list index, returns the schema of the list's elements.
-pub(super) fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
+fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
     match segment {
         Segment::Key(key) => {
             form.get("properties").and_then(|known| known.get(key)).or(form.get("additionalProperties"))

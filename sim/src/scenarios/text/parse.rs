@@ -193,9 +193,9 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         SerdeMessage::Plain(text) if error.is_eof() => Problem::new(describe_eof(text))
             .label("end of file")
             .help("is the file truncated? Every { and [ needs a closing } or ]"),
-        SerdeMessage::Plain("recursion limit exceeded") => {
-            Problem::new("the JSON is nested too deeply").label("here")
-        }
+        SerdeMessage::Plain("recursion limit exceeded") => Problem::new("the JSON is nested too deeply")
+            .label("here")
+            .help("the limit is 127 levels of objects and lists, of which each `when` step takes 3"),
         SerdeMessage::Plain(text) if error.is_syntax() => {
             let mut at = if text == "expected ident" { place.start } else { end.saturating_sub(1) };
             while !source.text.is_char_boundary(at) {
@@ -375,6 +375,25 @@ mod tests {
         assert!(problem(&"[".repeat(100_000)).starts_with("x.json:1:1: "));
         assert!(problem(&format!("{{\"steps\": {}", "[".repeat(100_000))).contains("x.json:1:"));
         assert!(problem(" \n").contains("is empty"));
+    }
+
+    #[test]
+    fn a_mistake_is_found_at_any_depth() {
+        let nested = |depth: usize, (before, inner, after): (&str, &str, &str)| {
+            format!("{}{inner}{}", before.repeat(depth), after.repeat(depth))
+        };
+        let in_when =
+            |depth, step: &str| nested(depth, (r#"{"when": {"alive": "broker-0", "do": ["#, step, "]}}"));
+        let condition = nested(10, (r#"{"not": {"all": [{"any": ["#, r#"{"alvie": "broker-0"}"#, "]}]}}"));
+        for (step, expected) in [
+            (in_when(40, r#"{"sya": "x"}"#), "there is no verb `sya`"),
+            (in_when(40, r#"{"produce": {"to": "t", "count": -1}}"#), "a whole number from 1 to 1000000"),
+            (in_when(20, &format!(r#"{{"expect": {condition}}}"#)), "there is no condition `alvie`"),
+            (in_when(50, r#"{"say": "x"}"#), "nested too deeply"),
+        ] {
+            let said = problem(&format!("{{{REST}, \"steps\": [{step}]}}"));
+            assert!(said.contains(expected), "{said}");
+        }
     }
 
     #[test]

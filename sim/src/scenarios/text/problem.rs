@@ -170,8 +170,11 @@ impl std::error::Error for Problem {}
 /// Returns the known name closest to `given`, if their edit distance is at most a third of that name's length.
 pub fn near<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let lower = given.to_lowercase();
+    let length = lower.chars().count();
     known
         .into_iter()
+        // The distance is at least the difference of the lengths, and is costly to compute for a long text.
+        .filter(|name| length <= 2 * name.len() + 1)
         .map(|name| (strsim::damerau_levenshtein(&lower, &name.to_lowercase()), name))
         .filter(|(distance, name)| *distance <= name.chars().count().max(3) / 3)
         .min_by_key(|(distance, _)| *distance)

@@ -77,18 +77,18 @@ impl Source {
         if metadata.is_dir() {
             return Err(Problem::new(format!("{name} is a directory; expected a {kind} file")));
         }
-        if metadata.len() > largest {
-            let size = metadata.len();
-            return Err(Problem::new(format!("{name} is too large for a {kind}: {size} bytes"))
-                .help(format!("the file size limit is {largest} bytes")));
-        }
         let mut bytes = Vec::new();
-        // A pipe or device reports no size in advance, so the file size limit is also enforced while reading.
+        // A pipe or device reports no size in advance, so the file size limit is enforced while reading.
         let file = std::fs::File::open(path).map_err(|error| cannot_read(&name, &error))?;
         std::io::Read::read_to_end(&mut std::io::Read::take(file, largest + 1), &mut bytes)
             .map_err(|error| cannot_read(&name, &error))?;
+        if bytes.starts_with(SESSION_MAGIC.as_bytes()) {
+            return Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
+                .help("`trial replay`, `view`, `why` and `shrink` read session files"));
+        }
         if bytes.len() as u64 > largest {
-            return Err(Problem::new(format!("{name} is too large for a {kind}"))
+            let size = if metadata.is_file() { format!(": {} bytes", metadata.len()) } else { String::new() };
+            return Err(Problem::new(format!("{name} is too large for a {kind}{size}"))
                 .help(format!("the file size limit is {largest} bytes")));
         }
         if let Some(units) = utf_16(&bytes) {
@@ -104,10 +104,6 @@ impl Source {
         }
         match String::from_utf8(bytes) {
             Ok(text) => Ok(Source::of(&name, &text)),
-            Err(error) if error.as_bytes().starts_with(SESSION_MAGIC.as_bytes()) => {
-                Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
-                    .help("`trial replay`, `view`, `why` and `shrink` read session files"))
-            }
             Err(error) => {
                 if let Some(decode) = other_encoding {
                     return Ok(Source::of(&name, &decode(error.as_bytes())));
@@ -474,6 +470,18 @@ mod tests {
             let cut = units(u16::to_le_bytes);
             let problem = read(&cut[..cut.len() - 1]).unwrap_err().to_string();
             assert!(problem.contains("a UTF-16 file, but is not valid UTF-16"), "{problem}");
+        }
+    }
+
+    #[test]
+    fn a_session_file_is_recognized_whatever_its_size() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("x.session");
+        std::fs::write(&path, format!("{SESSION_MAGIC}1 0.1.2\n{}", "x".repeat(200))).unwrap();
+        for largest in [100, 1000] {
+            assert!(
+                Source::read_as(&path, "scenario", largest).unwrap_err().what.contains("is a session file")
+            );
         }
     }
 

@@ -8,7 +8,7 @@
 //! needs no code here. [`widen`] adds the alternative spellings to the JSON Schema that text editors use to check these
 //! files.
 
-use super::numbers::{forms, part};
+use super::numbers::{forms, forms_of_part};
 use crate::observers::checkers::PROPERTIES;
 use crate::scenarios::eras::respell_override;
 use crate::scenarios::file::{Scenario, strict_schema};
@@ -71,7 +71,7 @@ fn string_length(bytes: &[u8]) -> usize {
 pub(super) fn respelled(text: &str) -> String {
     let schema = strict_schema();
     let mut rewriter = Rewriter { schema: &schema, text: text.to_owned() };
-    rewriter.value(Positions::of(text).root(), &forms(&schema, &schema));
+    rewriter.value(Positions::of(text).root(), &forms(&schema, [&schema]));
     rewriter.text
 }
 
@@ -91,9 +91,7 @@ impl<'a> Rewriter<'a> {
         }
         for (segment, inner) in &spot.parts {
             let segment = self.key(&inner.key, allowed).map_or_else(|| segment.clone(), Segment::Key);
-            let parts = allowed.iter().filter_map(|form| part(form, &segment));
-            let allowed: Vec<&Value> = parts.flat_map(|part| forms(self.schema, part)).collect();
-            self.value(inner, &allowed);
+            self.value(inner, &forms_of_part(self.schema, allowed, &segment));
         }
     }
 
