@@ -195,7 +195,7 @@ pub struct Nodes {
     pub now: Time,
     /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
     pub(crate) agreed: Option<Arc<Agreed>>,
-    /// In `trial serve`, the node that stands for all real clients. All later nodes are real clients.
+    /// In `trial serve`, the node that stands for all real clients. All later nodes are real clients or operators.
     pub(crate) all_clients: Option<NodeId>,
 }
 
@@ -203,13 +203,24 @@ impl Nodes {
     /// Returns whether a node is a real client of `trial serve`.
     #[inline]
     pub(crate) fn is_external(&self, node: NodeId) -> bool {
-        self.all_clients.is_some_and(|first| node >= first)
+        self.all_clients.is_some_and(|first| node >= first && !self.is_operator(node))
     }
 
     /// Returns the node that stands for all real clients, and then the node of each.
-    pub(crate) fn external(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn external(&self) -> impl Iterator<Item = NodeId> {
         let end = self.slots.len() as u16;
-        (self.all_clients.map_or(end, |first| first.0)..end).map(NodeId)
+        (self.all_clients.map_or(end, |first| first.0)..end)
+            .map(NodeId)
+            .filter(|node| !self.is_operator(*node))
+    }
+
+    /// Returns the nodes that run admin commands. Only `trial serve` can have more than one.
+    pub(crate) fn operators(&self) -> impl Iterator<Item = NodeId> {
+        (0..self.slots.len() as u16).map(NodeId).filter(|node| self.is_operator(*node))
+    }
+
+    fn is_operator(&self, node: NodeId) -> bool {
+        matches!(*self.slot(node).process, Process::Operator(_))
     }
 
     /// Returns the name, status and process of a node.

@@ -58,7 +58,7 @@ impl World {
         if let Some(known) = self.nodes.find(&name) {
             return known;
         }
-        if self.nodes.slots.len() > usize::from(all.0) + MOST_CLIENT_IDS {
+        if self.nodes.external().count() > MOST_CLIENT_IDS {
             return all;
         }
         let (era, machine) =
@@ -76,17 +76,37 @@ impl World {
         node
     }
 
+    /// Starts a further node for admin commands. Faults that name `operator` apply to it too.
+    pub(crate) fn add_operator(&mut self) -> NodeId {
+        let first = self.nodes.operators().next().expect("every world has an operator");
+        let name = format!("{}-{}", self.nodes.name(first), self.nodes.operators().count() + 1);
+        let (era, machine) =
+            (self.nodes.slot(first).era.clone(), self.kernel.machines[usize::from(first.0)].clone());
+        let node = self.add_node(&name, era, machine, first);
+        self.kernel.network.rules.aliases.insert(node, first);
+        self.start_process(node, EventId::default());
+        node
+    }
+
     fn add_external_node(&mut self, name: &str, era: Era, machine: Machine, links_of: NodeId) -> NodeId {
+        let node = self.add_node(name, era, machine, links_of);
+        let slot = &mut self.nodes.slots[usize::from(node.0)];
+        (slot.status, slot.life) = (Status::Up, 1);
+        let event = self.begin(EventKind::Start, node, EventId::default(), 1);
+        self.finish(event);
+        node
+    }
+
+    /// Adds a node whose process has not started.
+    fn add_node(&mut self, name: &str, era: Era, machine: Machine, links_of: NodeId) -> NodeId {
         let node = NodeId(self.nodes.slots.len() as u16);
         let process = Arc::clone(&machine.pristine);
-        self.nodes.slots.push(NodeSlot { name: name.into(), era, status: Status::Up, life: 1, process });
+        self.nodes.slots.push(NodeSlot { name: name.into(), era, status: Status::Down, life: 0, process });
         self.kernel.machines.push(machine);
         self.kernel.scheduler.turns.grow(self.nodes.slots.len());
         self.kernel.network.add_node(node, links_of);
         self.metrics.add_node();
         self.moments.iter_mut().for_each(|timeline| timeline.add_node());
-        let event = self.begin(EventKind::Start, node, EventId::default(), 1);
-        self.finish(event);
         node
     }
 

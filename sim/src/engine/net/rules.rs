@@ -21,6 +21,8 @@ pub struct MessageRules {
     pub(crate) controllers: Vec<NodeId>,
     /// The node `clients`, which matches every real client in a fault's filter. Nodes with higher ids are real clients.
     pub(crate) all_clients: Option<NodeId>,
+    /// The further operators of `trial serve`, each with the node that stands for it in a fault's filter.
+    pub(crate) aliases: std::collections::BTreeMap<NodeId, NodeId>,
 }
 
 #[derive(Clone)]
@@ -95,6 +97,7 @@ impl MessageRules {
         if self.rules.is_empty() {
             return Verdict::Send;
         }
+        let opener = self.aliases.get(&opener).copied().unwrap_or(opener);
         let of_quorum = api == Some(ApiKey::Fetch) && channel == Channel::Raft;
         let names_quorum = |wanted: &MessageMatch| {
             [wanted.from, wanted.to].into_iter().flatten().any(|node| self.controllers.contains(&node))

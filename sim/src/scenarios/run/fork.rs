@@ -27,9 +27,10 @@ use crate::scenarios::verbs::time::PATIENCE;
 use crate::simulation::World;
 use kafka::command::OperatorError;
 use kafka::era::Era;
+use kafka::ids::NodeId;
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Selects when a simulation run saves snapshots of its state ([`Fork`]). The run can later be resumed from any of
 /// these snapshots.
@@ -57,9 +58,9 @@ pub struct Fork {
     applications: Applications,
     deployments: super::Deployments,
     message_rules: Vec<(Option<String>, MessageRuleId)>,
-    operator_result: Option<Result<(), OperatorError>>,
+    operator_results: BTreeMap<NodeId, Result<(), OperatorError>>,
     listed: Vec<OngoingReassignment>,
-    orders: VecDeque<Order>,
+    orders: VecDeque<(NodeId, Order)>,
     triggers: Triggers,
     quiet: Option<super::Fingerprint>,
     quiet_since: Time,
@@ -203,7 +204,8 @@ impl Fork {
             deployments: fork.deployments,
             initial_spec: None,
             message_rules: fork.message_rules,
-            operator_result: fork.operator_result,
+            operator_results: fork.operator_results,
+            stages: Vec::new(),
             listed: fork.listed,
             orders: fork.orders,
             tracker: None,
@@ -300,7 +302,7 @@ impl Runner<'_> {
             applications: self.applications.clone(),
             deployments: self.deployments.clone(),
             message_rules: self.message_rules.clone(),
-            operator_result: self.operator_result.clone(),
+            operator_results: self.operator_results.clone(),
             listed: self.listed.clone(),
             orders: self.orders.clone(),
             triggers: self.triggers.clone(),

@@ -1,10 +1,11 @@
 //! Runs a cluster for `trial serve`. Such a run has no last step. A [`Driver`] handles its events, and brings further
 //! lists of steps.
 //!
-//! The scenario's own steps are the first list. Lists run side by side: while one waits in `run_for`, `run_until` or
-//! `skip`, the others continue. Only an admin command makes all lists wait for its result.
+//! The scenario's own steps are the first list. Lists run side by side: while one waits for a time, a condition or
+//! the stages of a step, the others continue.
 
 use super::plan::plan;
+use super::stages::Task;
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
 use crate::base::nodes::CLIENT_PREFIX;
 use crate::engine::net::link::LOOPBACK_LATENCY;
@@ -100,7 +101,19 @@ struct List {
     index: usize,
     /// When the current wait began, and when it ends.
     wait: Option<(Time, Time)>,
+    /// The remaining work of the step at `index`, if that step has stages.
+    task: Option<Task>,
     warnings: Vec<String>,
+}
+
+impl List {
+    /// Makes the current step wait from `now` until `ends`. Without an end, the step is complete.
+    fn wait_until(&mut self, now: Time, ends: Option<Time>) {
+        self.wait = ends.map(|ends| (now, ends));
+        if ends.is_none() {
+            (self.index, self.task) = (self.index + 1, None);
+        }
+    }
 }
 
 /// Starts the cluster of a scenario so that its wall clocks show `start_millis` when it is up, and runs it until the
@@ -216,7 +229,8 @@ impl<'a> Runner<'a> {
     fn serve(&mut self) {
         let (path, steps) = (Path::default().key("steps"), self.ready.scenario().steps.clone());
         self.add_named_clients(&steps);
-        let mut lists = vec![List { id: None, path, steps, index: 0, wait: None, warnings: Vec::new() }];
+        let mut lists =
+            vec![List { id: None, path, steps, index: 0, wait: None, task: None, warnings: Vec::new() }];
         while !self.live().has_ended {
             while let Some((id, json)) = self.live().driver.take_list() {
                 match self.accept(id, &json) {
@@ -293,7 +307,7 @@ impl<'a> Runner<'a> {
         }
         self.add_named_clients(&steps);
         let warnings = unused.iter().map(|setting| format!("the setting {setting} has no effect in Trial"));
-        Ok(List { id: Some(id), path, steps, index: 0, wait: None, warnings: warnings.collect() })
+        Ok(List { id: Some(id), path, steps, index: 0, wait: None, task: None, warnings: warnings.collect() })
     }
 
     /// Adds the node of each real client that a step names, because the client may not have connected yet.
@@ -323,13 +337,13 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Returns whether `list` is waiting in a `run_until` step whose condition is now true.
+    /// Returns whether `list` is waiting for a condition that is now true, or for an admin command that has completed.
     fn is_condition_met(&self, list: &List) -> bool {
         match (list.wait, list.steps.get(list.index).map(Step::bare)) {
             (Some((began, _)), Some(Step::RunUntil(until))) => {
                 self.watch_since(began).holds(&until.condition)
             }
-            _ => false,
+            _ => list.task.as_ref().is_some_and(|task| task.has_result(self)),
         }
     }
 
@@ -359,12 +373,15 @@ impl<'a> Runner<'a> {
                 return Err(Stop::Enough);
             }
             let Some((_, ends)) = list.wait else {
-                let span = match list.steps.get(list.index) {
-                    Some(step) => self.begin_step(step, &path)?,
-                    None => Some(TIME_FOR_MESSAGES),
+                let ends = match list.steps.get(list.index) {
+                    Some(step) => {
+                        let span = self.begin_step(step, &path)?;
+                        list.task = self.take_task(&path, step.verb());
+                        span.map(|span| now + span).or(self.continue_task(list)?)
+                    }
+                    None => Some(now + TIME_FOR_MESSAGES),
                 };
-                list.wait = span.map(|span| (now, now + span));
-                list.index += usize::from(span.is_none());
+                list.wait_until(now, ends);
                 continue;
             };
             let is_met = self.is_condition_met(list);
@@ -374,8 +391,23 @@ impl<'a> Runner<'a> {
             match list.steps.get(list.index) {
                 None => return Ok(true),
                 Some(Step::RunUntil(until)) if !is_met => return Err(until.timed_out(self, &path)),
-                Some(_) => (list.index, list.wait) = (list.index + 1, None),
+                Some(_) => {
+                    let ends = self.continue_task(list)?;
+                    list.wait_until(now, ends);
+                }
             }
+        }
+    }
+
+    /// Continues the stages of a list's current step. Returns the end of their next wait, if they are not complete.
+    fn continue_task(&mut self, list: &mut List) -> Result<Option<Time>, Stop> {
+        let Some(task) = &mut list.task else { return Ok(None) };
+        match (task.proceed(self), &list.steps[list.index]) {
+            (Err(stop), Step::MayMiss(_)) => {
+                self.say_no_effect(&self.failure(stop).what);
+                Ok(None)
+            }
+            (result, _) => result,
         }
     }
 

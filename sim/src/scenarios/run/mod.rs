@@ -39,6 +39,7 @@ mod quiet;
 pub(in crate::scenarios) mod record_styles;
 mod result;
 pub(in crate::scenarios) mod sends;
+mod stages;
 #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command runs a guided search"))]
 pub(crate) mod stepper;
 pub(in crate::scenarios) mod traffic;
@@ -87,7 +88,7 @@ use kafka::time::Time;
 use operate::Order;
 use quiet::Fingerprint;
 use sends::{SendResult, Sends};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use traffic::Traffic;
 use triggers::{Trigger, Triggers};
 use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
@@ -112,6 +113,7 @@ pub(in crate::scenarios) struct Runner<'a> {
     pub ready: &'a ValidScenario,
     pub era: &'a Era,
     pub world: World,
+    /// The node that runs the next admin command.
     pub operator: NodeId,
     pub sends: Sends,
     pub traffic: Traffic,
@@ -120,12 +122,14 @@ pub(in crate::scenarios) struct Runner<'a> {
     /// The description of the cluster at the start of the run. It is built for the first deployment.
     pub initial_spec: Option<WorldSpec>,
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
-    /// The result of the most recent admin command.
-    pub operator_result: Option<Result<(), OperatorError>>,
+    /// The results of admin commands that their steps have not taken yet, by operator.
+    operator_results: BTreeMap<NodeId, Result<(), OperatorError>>,
     /// The ongoing partition reassignments, as the admin tool most recently listed them.
     pub listed: Vec<OngoingReassignment>,
-    /// The admin commands that have not completed yet.
-    pub orders: VecDeque<Order>,
+    /// The admin commands that have not completed yet, each with its operator.
+    orders: VecDeque<(NodeId, Order)>,
+    /// The stages that the step that is being executed has added.
+    stages: Vec<stages::Stage>,
     /// Tracks whether each scenario step has an effect on the cluster, because a step without effect fails the run.
     /// `None` if this check is disabled for the run.
     pub tracker: Option<EffectTracker>,
@@ -208,7 +212,8 @@ impl<'a> Runner<'a> {
             deployments: Deployments::default(),
             initial_spec: None,
             message_rules: Vec::new(),
-            operator_result: None,
+            operator_results: BTreeMap::new(),
+            stages: Vec::new(),
             listed: Vec::new(),
             orders: VecDeque::new(),
             tracker: (!may_miss(ready.scenario())).then(EffectTracker::default),
@@ -274,7 +279,7 @@ impl<'a> Runner<'a> {
         self.may_miss = false;
         let acts = self.check_before_step(step, &path);
         let at = At::new(step, &path, in_trigger);
-        let result = step.act(self, &at);
+        let result = self.act(step, &at);
         self.waits_until = None;
         if acts && result.is_ok() {
             self.track_after_step(step, &at);
@@ -289,16 +294,28 @@ impl<'a> Runner<'a> {
         }
     }
 
+    /// Executes a step with its stages. A live run leaves the stages to the step's list.
+    fn act(&mut self, step: &Step, at: &At<'_>) -> Result<(), Stop> {
+        step.act(self, at).inspect_err(|_| self.stages.clear())?;
+        if self.live.is_some() { Ok(()) } else { self.complete_stages(at.step, at.verb) }
+    }
+
+    fn say_no_effect(&mut self, why: &str) {
+        self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
+    }
+
     /// Executes a scenario step that is marked as allowed to have no effect (`may_miss`). If the step fails, the run
     /// prints the reason and continues.
     fn attempt_may_miss(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         self.may_miss = true;
-        let result = step.act(self, &At::new(step, &path, in_trigger));
+        let result = self.act(step, &At::new(step, &path, in_trigger));
         self.may_miss = false;
         self.waits_until = None;
         match (step, self.triggers.waiting.last_mut(), self.orders.back_mut()) {
             (Step::When(_), Some(trigger), _) => trigger.may_miss = true,
-            (step, _, Some(order)) if in_trigger && step.kind() == Kind::Operator => *order = Order::Ignored,
+            (step, _, Some((_, order))) if in_trigger && step.kind() == Kind::Operator => {
+                *order = Order::Ignored
+            }
             _ => {}
         }
         // An admin command that failed has still sent its requests, so its step does not count as skipped.
@@ -308,7 +325,7 @@ impl<'a> Runner<'a> {
             Err(Stop::Unmet(unmet)) if self.check_budget(&path).is_ok() => unmet.what,
             result => return result,
         };
-        self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
+        self.say_no_effect(&why);
         if let Some(skipped) = self.skipped.as_mut().filter(|_| !has_run) {
             skipped.insert(path.to_string());
         }
@@ -417,7 +434,7 @@ impl<'a> Runner<'a> {
 
     fn after_event(&mut self) -> Result<(), Stop> {
         let now = self.world.now();
-        let mut operator_result = Vec::new();
+        let mut operator_results = Vec::new();
         for (node, delivery) in self.world.deliveries() {
             if self.reads_wanted {
                 self.sends.on_delivery(*node, delivery);
@@ -440,10 +457,10 @@ impl<'a> Runner<'a> {
                 self.listed.clone_from(moving);
             }
             if let Delivery::Done(outcome) = delivery {
-                operator_result.push(outcome.clone());
+                operator_results.push((*node, outcome.clone()));
             }
         }
-        operator_result.iter().for_each(|outcome| self.on_operator(outcome));
+        operator_results.iter().for_each(|(operator, outcome)| self.on_operator(*operator, outcome));
         self.advance_transforms();
         if !self.world.kernel.network.idle.newly_dropped.is_empty() {
             self.report_dropped_connections();

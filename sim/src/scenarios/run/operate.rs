@@ -1,15 +1,40 @@
 //! Runs the admin commands of scenario steps. A step normally waits until the admin tool returns, as an operator at a
 //! terminal would. A step that is nested in a `when` step cannot wait, because no virtual time may pass there. The
 //! command of such a step runs in the background, and its result is checked when the command completes.
+//!
+//! An operator's node runs one command at a time. `trial serve` adds further such nodes when all are busy, so that the
+//! command of one list of steps does not wait for that of another.
 
+use super::stages::Stage;
 use super::{At, Runner, Stop, Unmet};
 use crate::scenarios::source::Path;
 use crate::scenarios::words::Span;
 use kafka::command::{NodeCommand, OperatorError};
-use kafka::time::Micros;
+use kafka::ids::NodeId;
+use kafka::time::{Micros, Time};
 
 /// How long a step waits for an admin tool. Tools that talk to brokers time out after two minutes.
 const OPERATOR_TIMEOUT: Micros = Micros(130_000_000);
+
+/// The most admin commands that run at the same time in `trial serve`.
+const MOST_OPERATORS: usize = 256;
+
+/// An admin command that a step waits for.
+pub(super) struct AdminCommand {
+    /// The heading in the story, unless the step has already printed one.
+    heading: Option<String>,
+    command: NodeCommand,
+    /// The Kafka error with which the command must fail. `None` if it must succeed.
+    refused: Option<String>,
+    lists: Option<Listing>,
+}
+
+/// An [`AdminCommand`] that is running.
+pub(super) struct Awaited {
+    operator: NodeId,
+    refused: Option<String>,
+    lists: Option<Listing>,
+}
 
 /// An admin command that has not completed yet.
 #[derive(Clone, Debug)]
@@ -52,6 +77,42 @@ impl Listing {
     }
 }
 
+impl AdminCommand {
+    /// Starts the command of the step at `path`. Also returns the time at which the step stops waiting.
+    pub fn start(self, run: &mut Runner<'_>, path: &Path) -> Result<(Awaited, Time), Stop> {
+        if !run.choose_idle_operator() {
+            let what = format!("{MOST_OPERATORS} admin commands are already running");
+            return Err(run.unmet(what, &[], path));
+        }
+        let AdminCommand { heading, command, refused, lists } = self;
+        heading.iter().for_each(|text| run.heading(text));
+        run.submit_order(Order::Awaited, command);
+        Ok((Awaited { operator: run.operator, refused, lists }, run.world.now() + OPERATOR_TIMEOUT))
+    }
+}
+
+impl Awaited {
+    pub fn has_result(&self, run: &Runner<'_>) -> bool {
+        run.operator_results.contains_key(&self.operator)
+    }
+
+    /// Checks the result of the command of the step at `path`. Without a result, the step has timed out.
+    pub fn finish(self, run: &mut Runner<'_>, path: &Path) -> Result<(), Stop> {
+        let Some(outcome) = run.operator_results.remove(&self.operator) else {
+            for (operator, order) in &mut run.orders {
+                if *operator == self.operator && matches!(order, Order::Awaited) {
+                    *order = Order::Ignored;
+                }
+            }
+            let what = format!("the admin command got no response within {}", Span(OPERATOR_TIMEOUT));
+            return Err(run.unmet(what, &[], path));
+        };
+        run.expect_outcome(outcome, self.refused.as_deref(), path)?;
+        let difference = self.lists.and_then(|listing| listing.difference(run));
+        difference.map_or(Ok(()), |what| Err(run.unmet(what, &[], path)))
+    }
+}
+
 impl Runner<'_> {
     /// Runs an admin command that lists transactions or reassignments, and checks that its output equals `wanted`.
     pub fn order_list(
@@ -61,13 +122,9 @@ impl Runner<'_> {
         listed: fn(&Runner<'_>) -> String,
         at: &At<'_>,
     ) -> Result<(), Stop> {
-        self.order(text, command, None, at)?;
-        let listing = Listing { wanted, listed };
-        if let Some(Order::Background { lists, .. }) = self.orders.back_mut().filter(|_| at.in_trigger) {
-            *lists = Some(listing);
-            return Ok(());
-        }
-        listing.difference(self).map_or(Ok(()), |what| Err(self.unmet(what, &[], at.step)))
+        let (heading, lists) = (Some(text.to_owned()), Some(Listing { wanted, listed }));
+        self.add_command(AdminCommand { heading, command, refused: None, lists }, at);
+        Ok(())
     }
 
     /// Runs an admin command. The command must succeed or, if `refused` is given, fail with that error.
@@ -78,31 +135,59 @@ impl Runner<'_> {
         refused: Option<&str>,
         at: &At<'_>,
     ) -> Result<(), Stop> {
-        self.heading(text);
-        self.order_without_heading(command, refused, at)
+        let (heading, refused) = (Some(text.to_owned()), refused.map(str::to_owned));
+        self.add_command(AdminCommand { heading, command, refused, lists: None }, at);
+        Ok(())
     }
 
-    /// Runs an admin command like [`Runner::order`], for a step that has already printed its heading.
-    pub fn order_without_heading(
-        &mut self,
-        command: NodeCommand,
-        refused: Option<&str>,
-        at: &At<'_>,
-    ) -> Result<(), Stop> {
-        if at.in_trigger {
-            let (path, refused) = (at.step.clone(), refused.map(str::to_owned));
-            self.orders.push_back(Order::Background { path, verb: at.verb, refused, lists: None });
-            self.world.submit(self.operator, command);
-            return Ok(());
+    /// Runs an admin command that must succeed, for a step that has already printed its heading.
+    pub fn order_without_heading(&mut self, command: NodeCommand, at: &At<'_>) {
+        self.add_command(AdminCommand { heading: None, command, refused: None, lists: None }, at);
+    }
+
+    /// Adds a command to the stages of the step `at`, or starts it in the background if that step cannot wait.
+    fn add_command(&mut self, command: AdminCommand, at: &At<'_>) {
+        if !at.in_trigger {
+            return self.stages.push(Stage::Admin(Box::new(command)));
         }
-        let outcome = self.run_operator_command(command, at.step)?;
-        self.expect_outcome(outcome, refused, at.step)
+        let AdminCommand { heading, command, refused, lists } = command;
+        heading.iter().for_each(|text| self.heading(text));
+        self.submit_order(
+            Order::Background { path: at.step.clone(), verb: at.verb, refused, lists },
+            command,
+        );
     }
 
-    /// Runs an admin command and waits until it completes.
+    fn submit_order(&mut self, order: Order, command: NodeCommand) {
+        self.orders.push_back((self.operator, order));
+        self.world.submit(self.operator, command);
+    }
+
+    /// In `trial serve`, gives the next commands to an operator that has none. Returns false if there is no such
+    /// operator, and no further one can be added.
+    pub(super) fn choose_idle_operator(&mut self) -> bool {
+        if self.live.is_none() {
+            return true;
+        }
+        let is_idle = |operator: &&NodeId| {
+            !self.operator_results.contains_key(operator)
+                && self.orders.iter().all(|(busy, _)| busy != *operator)
+        };
+        let operators: Vec<NodeId> = self.world.nodes.operators().collect();
+        self.operator = match operators.iter().find(is_idle) {
+            Some(idle) => *idle,
+            None if operators.len() == MOST_OPERATORS => return false,
+            None => self.world.add_operator(),
+        };
+        true
+    }
+
+    /// Runs an admin command during start-up, and waits until it completes.
     pub fn operate(&mut self, command: NodeCommand, path: &Path) -> Result<(), Stop> {
-        let outcome = self.run_operator_command(command, path)?;
-        self.expect_outcome(outcome, None, path)
+        let command = AdminCommand { heading: None, command, refused: None, lists: None };
+        let (awaited, deadline) = command.start(self, path)?;
+        self.advance(deadline, path, &|run| awaited.has_result(run))?;
+        awaited.finish(self, path)
     }
 
     /// Checks that an admin command has succeeded or, if `expected` is given, has failed with that Kafka error.
@@ -139,32 +224,17 @@ impl Runner<'_> {
         Err(Stop::Unmet(Unmet { what, instead, place: self.place(path) }))
     }
 
-    fn run_operator_command(
+    /// Handles the result of an admin command. An operator's commands complete in the order in which they were started,
+    /// so the result belongs to its oldest pending command.
+    pub(in crate::scenarios) fn on_operator(
         &mut self,
-        command: NodeCommand,
-        path: &Path,
-    ) -> Result<Result<(), OperatorError>, Stop> {
-        self.operator_result = None;
-        self.orders.push_back(Order::Awaited);
-        self.world.submit(self.operator, command);
-        let until = self.world.now() + OPERATOR_TIMEOUT;
-        self.advance(until, path, &|runner| runner.operator_result.is_some())?;
-        if let Some(said) = self.operator_result.take() {
-            return Ok(said);
-        }
-        let awaited = self.orders.iter_mut().filter(|order| matches!(order, Order::Awaited));
-        awaited.for_each(|order| *order = Order::Ignored);
-        let timeout = Span(OPERATOR_TIMEOUT);
-        let what = format!("the admin command got no response within {timeout}");
-        Err(Stop::Unmet(Unmet { what, instead: Vec::new(), place: self.place(path) }))
-    }
-
-    /// Handles the result of an admin command. Admin commands complete in the order in which they were started, so the
-    /// result belongs to the oldest pending command.
-    pub(in crate::scenarios) fn on_operator(&mut self, outcome: &Result<(), OperatorError>) {
-        match self.orders.pop_front() {
-            Some(Order::Awaited) | None => self.operator_result = Some(outcome.clone()),
-            Some(Order::Ignored) => {}
+        operator: NodeId,
+        outcome: &Result<(), OperatorError>,
+    ) {
+        let oldest = self.orders.iter().position(|(own, _)| *own == operator);
+        match oldest.and_then(|oldest| self.orders.remove(oldest)).map(|(_, order)| order) {
+            Some(Order::Awaited) => _ = self.operator_results.insert(operator, outcome.clone()),
+            Some(Order::Ignored) | None => {}
             Some(Order::Background { path, verb, refused, lists }) => {
                 let why = match (outcome, refused) {
                     (Ok(()), None) => match lists.and_then(|listing| listing.difference(self)) {

@@ -9,7 +9,7 @@
 use super::{Runner, Stop};
 use crate::engine::kernel::changes::LooksAt;
 use crate::scenarios::source::Path;
-use crate::scenarios::step::When;
+use crate::scenarios::step::{Kind, When};
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -170,6 +170,10 @@ impl Runner<'_> {
             None => format!("when {condition}"),
         };
         self.world.recorder.step(self.world.now(), &heading);
+        if when.steps.iter().any(|step| step.kind() == Kind::Operator) {
+            // If all operators are busy, the commands wait for one of them.
+            self.choose_idle_operator();
+        }
         for (number, step) in when.steps.iter().enumerate() {
             self.attempt(step, path.key("do").index(number), true)?;
         }

@@ -344,7 +344,7 @@ impl Runner<'_> {
     pub(super) fn conclude(&mut self) -> Result<(), Stop> {
         let Some(mut tracker) = self.tracker.take() else { return Ok(()) };
         self.check_ended(&mut tracker, |_| true);
-        for order in &self.orders {
+        for (_, order) in &self.orders {
             if let Order::Background { path, verb, .. } = order {
                 tracker.missed.push(Miss::new(
                     path,

@@ -135,8 +135,8 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
 }
 
 /// Expands a node name from the `from` or `to` key of a network fault step. A KRaft cluster has no ZooKeeper, so there
-/// the name `zookeeper` expands to all controllers. `clients` expands to all real clients. Any other name is returned
-/// unchanged.
+/// the name `zookeeper` expands to all controllers. `clients` expands to all real clients, and `operator` to all
+/// operators. Any other name is returned unchanged.
 fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {
@@ -145,6 +145,9 @@ fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
         }
         Role::Node(name) if name == ALL_CLIENTS && nodes.all_clients.is_some() => {
             nodes.external().map(|node| Role::Node(nodes.name(node).to_owned())).collect()
+        }
+        Role::Node(name) if name == "operator" => {
+            nodes.operators().map(|node| Role::Node(nodes.name(node).to_owned())).collect()
         }
         several if several.is_several() => match run.each_node(several) {
             Ok(each) => each.iter().flat_map(|role| expand_role(run, role)).collect(),
@@ -163,6 +166,12 @@ fn pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Vec<(NodeId, N
     let (from, to) = (nodes(from), nodes(to));
     let all = from.iter().flat_map(|one| to.iter().map(move |other| (*one, *other)));
     all.filter(|(one, other)| one != other).collect()
+}
+
+/// Returns the [`pairs`], or `None` if a role refers to no node. The step then fails with that cause.
+fn known_pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Option<Vec<(NodeId, NodeId)>> {
+    let mut roles = from.0.iter().chain(&to.0).flat_map(|role| expand_role(run, role));
+    roles.all(|role| run.who(&role).is_some()).then(|| pairs(run, from, to))
 }
 
 /// Returns the network links from each node in `from` to each node in `to`, as (sender, receiver) pairs. If `both` is
@@ -198,7 +207,7 @@ impl Verb<Cut> for verb::Cut {
     fn no_effect(cut: &Cut, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) && (cut.one_way || links.is_cut(other, one));
-        let all_cut = pairs(run, &cut.from, &cut.to).into_iter().all(is_cut);
+        let all_cut = known_pairs(run, &cut.from, &cut.to)?.into_iter().all(is_cut);
         all_cut.then(|| "the network links in this step are already cut".to_owned())
     }
 
@@ -270,7 +279,7 @@ impl Verb<Link> for verb::Heal {
     fn no_effect(link: &Link, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) || links.is_cut(other, one);
-        let any_cut = pairs(run, &link.from, &link.to).into_iter().any(is_cut);
+        let any_cut = known_pairs(run, &link.from, &link.to)?.into_iter().any(is_cut);
         (!any_cut).then(|| "none of these links is cut".to_owned())
     }
 
@@ -346,7 +355,7 @@ impl Verb<SlowLink> for verb::SlowLink {
         let links = &run.world.kernel.network.links;
         let (latency, jitter) = (link.latency.map(|span| span.0), link.jitter.map(|span| span.0));
         let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
-        let mut pairs = pairs(run, &link.from, &link.to).into_iter();
+        let mut pairs = known_pairs(run, &link.from, &link.to)?.into_iter();
         let all = pairs.all(|(one, other)| is_so(one, other) && (link.one_way || is_so(other, one)));
         all.then(|| {
             "the network link already has the latency, jitter and bandwidth that this step sets".to_owned()

@@ -181,10 +181,11 @@ impl Verb<Role> for verb::DrainBroker {
             counted(assignments.len() as u64, "replica", "replicas")
         ));
         if !assignments.is_empty() {
-            run.order_without_heading(NodeCommand::ReassignPartitions(assignments), None, at)?;
+            run.order_without_heading(NodeCommand::ReassignPartitions(assignments), at);
         }
-        let is_drained = |run: &Runner<'_>| partitions_on(id, run).is_empty();
-        run.check_until((&format!("{name} has no replicas"), DRAIN_TIMEOUT), at, &is_drained)
+        let is_drained = move |run: &Runner<'_>| partitions_on(id, run).is_empty();
+        run.then_check_until(format!("{name} has no replicas"), DRAIN_TIMEOUT, is_drained);
+        Ok(())
     }
 }
 

@@ -135,7 +135,8 @@ pub(in crate::scenarios) trait Verb<Argument> {
         None
     }
 
-    /// Executes the step, and adds a heading that describes the step to the printed output of the run.
+    /// Executes the step, and adds a heading that describes the step to the printed output of the run. Work that takes
+    /// virtual time is added as stages, with [`Runner::then`] and the methods next to it.
     fn act(argument: &Argument, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop>;
 
     /// Returns what must happen after this scenario step for it to count as having an effect. For example, a message

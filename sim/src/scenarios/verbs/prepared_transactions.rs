@@ -42,13 +42,16 @@ impl Verb<String> for verb::PrepareTransaction {
         let node = run.running(std::slice::from_ref(name), &at.argument)?[0];
         run.heading(&format!("{name} flushes, and stores its producer id and epoch in a checkpoint"));
         // The producer first handles the records that earlier steps have given it.
-        run.advance(run.world.now() + Micros(1_000), at.step, &|_| false)?;
-        let flushed = |run: &Runner<'_>| producer(run, node).flushed_transaction();
+        run.then_sleep(Micros(1_000));
+        let flushed = move |run: &Runner<'_>| producer(run, node).flushed_transaction();
         let what = format!("{name} has an open transaction whose records are all acknowledged");
-        run.check_until((&what, FLUSH_TIMEOUT), at, &|run| flushed(run).is_some())?;
-        let prepared = flushed(run).zip(run.world.checks.ledger.transactions.current_of(node));
-        let id = producer(run, node).transactional_id();
-        run.applications.prepared.extend(id.zip(prepared));
+        run.then_check_until(what, FLUSH_TIMEOUT, move |run| flushed(run).is_some());
+        run.then(move |run, _| {
+            let prepared = flushed(run).zip(run.world.checks.ledger.transactions.current_of(node));
+            let id = producer(run, node).transactional_id();
+            run.applications.prepared.extend(id.zip(prepared));
+            Ok(())
+        });
         Ok(())
     }
 }

@@ -28,8 +28,6 @@ use serde::{Deserialize, Serialize};
 const DOWN_FOR: Micros = Micros(5_000_000);
 /// How long a rolling restart waits by default for one node to stop or to catch up.
 const WITHIN: Micros = Micros(600_000_000);
-/// How often an operator's tool checks whether it can continue.
-const CHECK_INTERVAL: Micros = Micros(500_000);
 
 /// The argument of the scenario step `restart_with`, which starts a node with another release or other settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -135,24 +133,6 @@ impl Runner<'_> {
         self.start_again(node);
         Ok(())
     }
-
-    /// Checks `is_done` regularly until it holds. Fails after the time `within`, with a message that ends with `what`.
-    pub(super) fn check_until(
-        &mut self,
-        (what, within): (&str, Micros),
-        at: &At<'_>,
-        is_done: &dyn Fn(&Runner<'_>) -> bool,
-    ) -> Result<(), Stop> {
-        let deadline: Time = self.world.now() + within;
-        while !is_done(self) {
-            if self.world.now() >= deadline {
-                let what = format!("`{}` waited {} without success until {what}", at.verb, Span(within));
-                return Err(self.unmet(what, &[], at.step));
-            }
-            self.advance(deadline.min(self.world.now() + CHECK_INTERVAL), at.step, &|_| false)?;
-        }
-        Ok(())
-    }
 }
 
 impl RestartWith {
@@ -217,49 +197,75 @@ impl RollingRestart {
         Ok(all.iter().filter_map(|role| run.who(role)).filter(is_active).collect())
     }
 
+    /// Restarts the next of the nodes `left`, and then the others. The active controller is restarted last.
+    fn restart_next(self, mut left: Vec<NodeId>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        if left.is_empty() {
+            return Ok(());
+        }
+        let controller = run.who(&Role::Controller);
+        let node = left.remove(left.iter().position(|node| Some(*node) != controller).unwrap_or(0));
+        self.stop(node, run, at)?;
+        run.then_sleep(self.down_for.map_or(DOWN_FOR, |span| span.0));
+        run.then(move |run, at| {
+            run.restart_with(node, self.change(), &at.argument)?;
+            self.wait_for(node, run);
+            run.then(move |run, at| self.restart_next(left, run, at));
+            Ok(())
+        });
+        Ok(())
+    }
+
     fn stop(&self, node: NodeId, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let name = run.world.nodes.name(node).to_owned();
         let (stopped, within) = (format!("{name} has stopped"), self.within.map_or(WITHIN, |span| span.0));
         if run.ready.names.client(&name).is_none() {
             verb::Shutdown::act(&Role::Node(name), run, at)?;
-            return run.check_until((&stopped, within), at, &|run| !run.observed().runs(node));
+            run.then_check_until(stopped, within, move |run| !run.observed().runs(node));
+            return Ok(());
         }
         run.heading(&format!("stop {name} cleanly: it finishes its records, and closes the consumer"));
         run.applications.away.insert(node);
         run.command_member(node, MemberCommand::Poll(false));
-        run.check_until((&stopped, within), at, &|run| {
+        run.then_check_until(stopped.clone(), within, move |run| {
             let application = run.world.nodes.member(node).map(|member| &member.application);
             let is_idle = application.is_none_or(|it| {
                 it.doing == Doing::Nothing && it.next_done_at() == Time::NEVER && !it.awaits_flush()
             });
             is_idle && !run.is_in_transaction(node)
-        })?;
-        run.command_member(node, MemberCommand::Close);
-        run.check_until((&stopped, within), at, &|run| {
+        });
+        run.then(move |run, _| {
+            run.command_member(node, MemberCommand::Close);
+            Ok(())
+        });
+        run.then_check_until(stopped, within, move |run| {
             run.world.nodes.member(node).is_none_or(|it| it.is_closed())
-        })?;
-        run.world.end(node, Some(ExitReason::ShutDown));
+        });
+        run.then(move |run, _| {
+            run.world.end(node, Some(ExitReason::ShutDown));
+            Ok(())
+        });
         Ok(())
     }
 
-    fn wait_for(&self, node: NodeId, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+    fn wait_for(&self, node: NodeId, run: &mut Runner<'_>) {
         if let Some(Span(wait)) = self.wait {
-            return run.advance(run.world.now() + wait, at.step, &|_| false).map(drop);
+            return run.then_sleep(wait);
         }
         let nodes = &run.world.nodes;
         let committed = nodes.agreed.as_ref().map_or(Offset::ZERO, |agreed| agreed.committed_to());
         let name = nodes.name(node).to_owned();
         let within = self.within.map_or(WITHIN, |span| span.0);
-        let is_over = |run: &Runner<'_>| !run.observed().runs(node) || has_caught_up(node, committed, run);
-        run.check_until((&format!("{name} has caught up"), within), at, &is_over)?;
-        match run.observed().runs(node) {
+        let is_over =
+            move |run: &Runner<'_>| !run.observed().runs(node) || has_caught_up(node, committed, run);
+        run.then_check_until(format!("{name} has caught up"), within, is_over);
+        run.then(move |run, at| match run.observed().runs(node) {
             true => Ok(()),
             false => Err(run.unmet(
                 format!("the rolling restart cannot continue, because {name} has exited"),
                 &[],
                 at.step,
             )),
-        }
+        });
     }
 }
 
@@ -325,18 +331,7 @@ impl Verb<RollingRestart> for verb::RollingRestart {
     }
 
     fn act(roll: &RollingRestart, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let mut left = roll.nodes(run, &at.argument.key("of"))?;
-        while !left.is_empty() {
-            let controller = run.who(&Role::Controller);
-            let node = left.remove(left.iter().position(|node| Some(*node) != controller).unwrap_or(0));
-            roll.stop(node, run, at)?;
-            run.advance(run.world.now() + roll.down_for.map_or(DOWN_FOR, |span| span.0), at.step, &|_| {
-                false
-            })?;
-            run.restart_with(node, roll.change(), &at.argument)?;
-            roll.wait_for(node, run, at)?;
-        }
-        Ok(())
+        roll.clone().restart_next(roll.nodes(run, &at.argument.key("of"))?, run, at)
     }
 
     fn needs(_: &RollingRestart, _: &Runner<'_>, _: &At<'_>) -> Option<Needs> {

@@ -16,7 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// The longest `skip`. The server answers nothing while it simulates that time.
+/// The longest `skip`. The server answers no client while it simulates that time.
 const LONGEST: Micros = Micros(24 * 3600 * 1_000_000);
 
 /// The argument of a `skip` step: a duration, or an object with the duration `for` and the clients to `expire`.

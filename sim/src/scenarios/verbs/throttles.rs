@@ -152,7 +152,7 @@ impl Verb<Throttle> for verb::Throttle {
     fn act(step: &Throttle, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         run.heading(&format!("throttle reassignments to {} bytes per second", step.rate.0));
         for command in throttle_commands(step, run) {
-            run.order_without_heading(command, None, at)?;
+            run.order_without_heading(command, at);
         }
         step.reassign.iter().try_for_each(|table| verb::Reassign::act(table, run, at))
     }
@@ -196,8 +196,7 @@ impl Verb<Many<Partition>> for verb::VerifyReassignment {
             return Ok(());
         }
         run.heading(&format!("{text}: complete, so the throttles are removed"));
-        removal_commands(of, run)
-            .into_iter()
-            .try_for_each(|command| run.order_without_heading(command, None, at))
+        removal_commands(of, run).into_iter().for_each(|command| run.order_without_heading(command, at));
+        Ok(())
     }
 }
