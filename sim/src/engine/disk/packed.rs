@@ -112,7 +112,7 @@ impl Chunk {
             Chunk::Packed(packed) => {
                 let within = position - packed.start;
                 let after = packed.marks.partition_point(|mark| u64::from(mark.start) <= within);
-                let mut piece = packed.piece(after - 1, &packed.bytes());
+                let mut piece = packed.piece(after - 1, &packed.remembered_bytes());
                 // Copy the batch body, so that the returned value does not keep the whole decompressed file chunk in
                 // memory.
                 piece.extent.body = Bytes::copy_from_slice(&piece.extent.body);
@@ -179,6 +179,9 @@ thread_local! {
     /// The compressed file chunks of all simulated disks on this thread. Sharing a chunk between disks has no
     /// observable effect.
     static POOL: RefCell<Pool> = RefCell::default();
+
+    /// The chunk that was read last, and its decompressed bytes. Recovery reads all appends of a chunk in turn.
+    static LAST_READ: RefCell<(Weak<Packed>, Bytes)> = RefCell::default();
 }
 
 /// The compressed file chunks that are in use, keyed by the hash of their bytes so that replicas can share them.
@@ -218,6 +221,16 @@ impl Pool {
 impl Packed {
     fn bytes(&self) -> Bytes {
         COMPRESSION.decompress(&self.compressed).expect("a compressed file chunk can be decompressed").into()
+    }
+
+    /// Returns [`Packed::bytes`], without decompressing them again if this chunk was read last.
+    fn remembered_bytes(self: &Arc<Self>) -> Bytes {
+        LAST_READ.with_borrow_mut(|(chunk, bytes)| {
+            if !std::ptr::eq(chunk.as_ptr(), Arc::as_ptr(self)) {
+                (*chunk, *bytes) = (Arc::downgrade(self), self.bytes());
+            }
+            bytes.clone()
+        })
     }
 
     /// Returns the data of the append with index `number` in this chunk of a file. `bytes` must be the decompressed
