@@ -27,8 +27,7 @@ use kafka::broker::replica::view::Role;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::time::Time;
-use sampling::SAMPLE_INTERVAL;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The history of a value that changes during a run, such as a high watermark. Each entry holds the id of the event
@@ -162,6 +161,8 @@ pub struct Timeline {
     /// The events after which all metrics were read.
     pub(crate) samples: Vec<EventId>,
     states_version: Option<u64>,
+    /// The number of readings of metrics that were left out since the last one, because the cluster is large.
+    readings_left_out: usize,
     /// The replicas that the current event has changed.
     changed_replicas: Vec<(NodeId, TopicPartition)>,
     /// Whether a node has reported a note during the current event.
@@ -282,7 +283,7 @@ impl Timeline {
         has_changed |= self.record_partition_states(event, nodes);
         self.record_assignments(event, nodes);
         let sampled_at = self.samples.last().map_or(Time::ZERO, |sample| self.time(*sample));
-        if has_changed || nodes.now.since(sampled_at) >= SAMPLE_INTERVAL {
+        if nodes.now.since(sampled_at) >= self.sample_interval() || has_changed && self.is_turn_to_read() {
             self.sample(event, context);
         }
     }
@@ -343,25 +344,24 @@ impl Timeline {
     /// any of them changed.
     fn record_partition_states(&mut self, event: EventId, nodes: &Nodes) -> bool {
         let plane = nodes.control_plane();
-        let version = plane.partition_states_version() + (plane.assignments_version() << 32);
-        if self.states_version.replace(version) == Some(version) {
-            return false;
-        }
+        let version = plane.partition_states_version();
+        let changed = match self.states_version.replace(version) {
+            Some(before) if before == version => return false,
+            before => before.and_then(|before| plane.partitions_changed_since(before)),
+        };
+        let all = || self.agreed.keys().copied().chain(plane.partitions()).collect();
         let node = |broker: &BrokerId| nodes.broker_node(*broker);
-        let all = plane.partitions();
         let mut has_changed = false;
-        for of in &all {
-            let agreed = plane.partition_state(*of).map(|(state, _)| Agreed {
+        for of in changed.unwrap_or_else(all) {
+            let agreed = plane.partition_state(of).map(|(state, _)| Agreed {
                 leader: node(&state.leader),
                 epoch: state.leader_epoch,
                 isr: state.isr.iter().filter_map(node).collect(),
-                assigned: plane.assignment(*of).iter().filter_map(node).collect(),
+                assigned: plane.assignment(of).iter().filter_map(node).collect(),
             });
-            has_changed |= self.agreed.entry(*of).or_default().set(event, agreed);
-        }
-        let there: BTreeSet<&TopicPartition> = all.iter().collect();
-        for (_, series) in self.agreed.iter_mut().filter(|(of, _)| !there.contains(of)) {
-            has_changed |= series.set(event, None);
+            if agreed.is_some() || self.agreed.contains_key(&of) {
+                has_changed |= self.agreed.entry(of).or_default().set(event, agreed);
+            }
         }
         has_changed
     }
