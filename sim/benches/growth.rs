@@ -2,12 +2,18 @@
 //! Run it with `cargo bench --bench growth`, optionally followed by the name of one axis.
 //!
 //! For each axis, a scenario is run at one size and at ten times that size, without recording events. Ten times the
-//! work should take at most twelve times the CPU time.
+//! work should take at most twelve times the CPU time. The axes whose names start with `serve` measure the server's
+//! process instead, with hand-built requests and a call of each route that reports on the session.
 
+#[path = "../tests/suite/serve/support.rs"]
+#[allow(dead_code, reason = "the tests use more of this module")]
+mod support;
 mod timing;
 
+use bytes::Buf;
 use std::hint::black_box;
-use timing::busy;
+use support::{Client, Server, string};
+use timing::{busy, busy_children};
 use trial::scenario::parse::parse;
 use trial::scenario::run::{first_era, run};
 use trial::scenario::source::Source;
@@ -43,6 +49,11 @@ const AXES: &[Axis] = &[
     ("KRaft partitions", 500, |size| with_kraft(3, &partitions(size), "", RESTART)),
     ("KRaft topics", 100, |size| with_kraft(3, &topics(size), "", RESTART)),
     ("KRaft brokers", 10, |size| with_kraft(size, SPREAD, "", RESTART)),
+    ("minutes with restarts", 6, |size| {
+        let steps =
+            format!("{}, {}", traffic("200ms", 1, 300 * size), list(2 * size, |_| RESTART.to_owned()));
+        with_kraft(3, TOPIC, &consumers(1, |_| 0), &steps)
+    }),
     ("transactions", 300, |size| {
         let transactions = list(size, |_| transaction(1, &produce(1, 0)));
         with_kraft(3, TOPIC, &transactional_producers(1), &format!("{}, {transactions}", init(1)))
@@ -55,6 +66,30 @@ const AXES: &[Axis] = &[
         let steps =
             list(size, |number| format!("{}, {}", init(number), transaction(number, &produce(number, 0))));
         with_kraft(3, TOPIC, &transactional_producers(size), &steps)
+    }),
+];
+
+/// An axis of `trial serve`: its name, its initial size, and what a client does for each unit of the size.
+type SessionAxis = (&'static str, u64, fn(&Server, &mut Client, u64));
+
+const SESSION_AXES: &[SessionAxis] = &[
+    ("serve: groups", 300, |server, client, number| {
+        server.retry(|| client.commit(&format!("g{number}"), "orders", 0));
+    }),
+    ("serve: transactional ids", 300, |server, client, number| {
+        let request = [string(&format!("id-{number}")), 60_000i32.to_be_bytes().to_vec()].concat();
+        server.retry(|| client.call(22, 0, &request).unwrap().slice(4..).get_i16());
+    }),
+    ("serve: topics", 200, |_, client, number| {
+        client.call(3, 1, &[&[0, 0, 0, 1], &string(&format!("t{number}"))[..]].concat());
+    }),
+    ("serve: minutes", 10, |server, client, _| {
+        for _ in 0..60 {
+            let (_, offset) = client.produce("orders", -1, "value").unwrap();
+            client.fetch("orders", offset);
+            server.retry(|| client.commit("steady", "orders", offset + 1));
+            server.steps(r#"[{"skip": "1s"}]"#);
+        }
     }),
 ];
 
@@ -143,22 +178,37 @@ fn cost(ready: &ValidScenario) -> f64 {
     })
 }
 
+/// Returns the CPU time of a server during a session, in seconds.
+fn session_cost(axis: &SessionAxis, size: u64) -> f64 {
+    busy_children(|| {
+        let server = Server::start(&["--brokers", "1"]);
+        server.steps(r#"[{"create_topic": {"topic": "orders"}}, {"skip": "2s"}]"#);
+        let mut client = server.client(0, "growth");
+        // The first FindCoordinator request of each key type creates the coordinator's topic.
+        for key_type in [0, 1] {
+            let request = [string("any"), vec![key_type]].concat();
+            server.retry(|| client.call(10, 1, &request).unwrap().slice(4..).get_i16());
+        }
+        (0..size).for_each(|number| axis.2(&server, &mut client, number));
+        black_box(["/state", "/verdict", "/story", "/view"].map(|route| server.text(route)));
+        assert_eq!(server.stop().0, 0);
+    })
+}
+
+/// Measures an axis at its initial size and at ten times that size, and prints its line.
+fn compare(name: &str, size: u64, cost: impl Fn(u64) -> f64) {
+    // Take the shorter of two times at the small size, because the first run also warms the CPU caches.
+    let (one, ten) = (cost(size).min(cost(size)), cost(10 * size));
+    println!("{name:<30}{size:>9}{:>9}{:>10.1}{:>10.1}{:>8.1}", 10 * size, one * 1e3, ten * 1e3, ten / one);
+}
+
 fn main() {
     let wanted = std::env::args().skip(1).find(|argument| !argument.starts_with('-')).unwrap_or_default();
-    println!("{:<24}{:>9}{:>9}{:>10}{:>10}{:>8}", "axis", "size", "times 10", "ms", "ms", "ratio");
+    println!("{:<30}{:>9}{:>9}{:>10}{:>10}{:>8}", "axis", "size", "times 10", "ms", "ms", "ratio");
     for axis in AXES.iter().filter(|axis| axis.0.contains(&wanted)) {
-        let (small, large) = (ready(axis, axis.1), ready(axis, 10 * axis.1));
-        // Time the scenario twice at its small size and take the shorter time, because the first run also warms the CPU
-        // caches.
-        let (one, ten) = (cost(&small).min(cost(&small)), cost(&large));
-        println!(
-            "{:<24}{:>9}{:>9}{:>10.1}{:>10.1}{:>8.1}",
-            axis.0,
-            axis.1,
-            10 * axis.1,
-            one * 1e3,
-            ten * 1e3,
-            ten / one,
-        );
+        compare(axis.0, axis.1, |size| cost(&ready(axis, size)));
+    }
+    for axis in SESSION_AXES.iter().filter(|axis| axis.0.contains(&wanted)) {
+        compare(axis.0, axis.1, |size| session_cost(axis, size));
     }
 }

@@ -75,8 +75,8 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         ));
         return Ok(Outcome::AsExpected);
     }
-    let guided = arguments.guided.then(|| Guided::prepare(arguments, &question, out)).transpose()?;
     let stop = interrupt::flag()?;
+    let guided = arguments.guided.then(|| Guided::prepare(arguments, &question, out)).transpose()?;
     let text = arguments.format == Format::Text;
     if text {
         let remarks = [

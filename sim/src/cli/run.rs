@@ -154,6 +154,8 @@ fn walk(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) -> Result<(
             walk(&path, extension, paths)?;
         } else if path.ends_with(SCHEMA) {
             // The schema file is stored next to scenarios, but is not a scenario.
+        } else if path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"._")) {
+            // macOS stores a file's attributes in a hidden file with the same extension.
         } else if path.is_file() && path.extension().is_some_and(|own| own == extension) {
             paths.push(path);
         }

@@ -42,7 +42,8 @@ const ONLY_BROKERS: &str = "`--set` does not reach real clients or later topics.
   trial serve --era 2.8 --brokers 5 --set default.replication.factor=3 -- printenv BOOTSTRAP_SERVERS
 
 The first two lines of output are bootstrap.servers=… and control=…, the address of the HTTP API for faults and results.
-Without a command, the server runs until Ctrl-C or SIGTERM. At its end it prints the verdict.
+Without a command, the server runs until Ctrl-C, SIGTERM or SIGHUP. At its end it prints the verdict.
+A command receives the signal, and the cluster serves until the command has ended. A second signal ends both at once.
 A command finds the addresses in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS and TRIAL_CONTROL.
 Only the PLAINTEXT protocol is served: no SASL and no TLS.
 Exit codes: 0 the command and the verdict are ok, 1 one of them failed, 2 bad input, 130 the command was interrupted."

@@ -230,10 +230,9 @@ impl Session {
             out.line(&harmless(&data.to_string()));
             return Ok(Outcome::AsExpected);
         }
-        out.line(&format!(
-            "Failure of the session in Kafka {} with seed {}: {failure}",
-            result.era, result.seed
-        ));
+        let heading =
+            format!("Failure of the session in Kafka {} with seed {}: {failure}", result.era, result.seed);
+        out.line(&harmless(&heading));
         out.line("\nWhat led to the failure");
         event_lines(&events).iter().for_each(|line| out.line(line));
         out.line("");

@@ -61,7 +61,7 @@ pub fn shrink_case(
     let mut lines = shrunk.in_words(steps);
     let early_stop_note = match shrunk.cut_short {
         true if stop.load(Ordering::Relaxed) => {
-            "; shrinking was stopped by Ctrl-C, so a smaller failing scenario may exist"
+            "; shrinking was interrupted, so a smaller failing scenario may exist"
         }
         true if meter.is_over() => {
             "; shrinking reached its time limit (--budget), so a smaller failing scenario may exist"

@@ -30,8 +30,9 @@ impl Access {
         {
             return Err((StatusCode::FORBIDDEN, "requests from web pages of other origins are refused"));
         }
-        let bearer =
-            header("authorization").and_then(|value| value.strip_prefix("Bearer ")).unwrap_or_default();
+        let credentials = header("authorization").and_then(|value| value.split_once(' '));
+        let bearer = credentials.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+        let bearer = bearer.map_or("", |(_, token)| token.trim_start_matches(' '));
         if self.token.as_ref().is_some_and(|token| !is_equal_in_constant_time(token, bearer)) {
             return Err((
                 StatusCode::UNAUTHORIZED,
@@ -106,6 +107,8 @@ mod tests {
         assert_eq!(status(None, Method::POST, &[host]), 415);
         assert_eq!(status(Some("secret"), Method::GET, &[host, ("authorization", "Bearer secret")]), 200);
         assert_eq!(status(Some("secret"), Method::GET, &[host, ("authorization", "Bearer secreT")]), 401);
+        assert_eq!(status(Some("secret"), Method::GET, &[host, ("authorization", "bearer  secret")]), 200);
+        assert_eq!(status(Some("secret"), Method::GET, &[host, ("authorization", "Basic secret")]), 401);
         assert_eq!(status(Some("secret"), Method::GET, &[host]), 401);
     }
 }

@@ -33,6 +33,13 @@ const MOST_UNANSWERED: usize = 8;
 /// The time within which the rest of a frame must follow its size.
 const FRAME_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How long a client that has closed its side of a connection still gets responses. As with Kafka, it may have closed
+/// only for sending.
+const HALF_CLOSED_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a client may read nothing after the cluster has closed its connection, before its responses are dropped.
+const CLOSED_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// The limits that all connections share.
 pub(super) struct Limits {
     connections: Semaphore,
@@ -70,8 +77,15 @@ pub(super) async fn serve(mut stream: TcpStream, port: Port) {
             port.cluster.send(Message::Opened { connection, broker: port.broker, responses }).ok();
             let (reader, writer) = stream.split();
             let (unanswered, answered) = mpsc::channel(MOST_UNANSWERED);
+            let read = async {
+                read_frames(reader, connection, &port, &unanswered).await?;
+                tokio::time::timeout(HALF_CLOSED_TIMEOUT, unanswered.reserve_many(MOST_UNANSWERED))
+                    .await
+                    .ok();
+                Ok(())
+            };
             tokio::select! {
-                read = read_frames(reader, connection, &port, unanswered) => read.err(),
+                read = read => read.err(),
                 _ = write_responses(writer, to_write, answered) => None,
             }
         }
@@ -87,7 +101,7 @@ async fn read_frames<'a>(
     reader: ReadHalf<'_>,
     connection: u64,
     port: &'a Port,
-    unanswered: mpsc::Sender<Share<'a>>,
+    unanswered: &mpsc::Sender<Share<'a>>,
 ) -> Result<(), String> {
     let mut reader = BufReader::with_capacity(SMALL_FRAME, reader);
     loop {
@@ -141,8 +155,11 @@ async fn write_responses(
             pieces.iter().filter(|piece| !piece.is_empty()).map(|piece| IoSlice::new(piece)).collect();
         let mut rest = &mut slices[..];
         while !rest.is_empty() {
-            let written = writer.write_vectored(rest).await?;
-            IoSlice::advance_slices(&mut rest, written);
+            match tokio::time::timeout(CLOSED_TIMEOUT, writer.write_vectored(rest)).await {
+                Ok(written) => IoSlice::advance_slices(&mut rest, written?),
+                Err(_) if responses.is_closed() => return Ok(()),
+                Err(_) => {}
+            }
         }
         drop(unanswered.recv().await);
     }

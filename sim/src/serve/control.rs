@@ -15,9 +15,10 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use serde_json::json;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
 use std::time::Duration;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};
 
 /// The most open connections to the control API. A further one is closed at once.
@@ -26,8 +27,11 @@ const MOST_CONNECTIONS: usize = 256;
 /// The largest body of a request, in bytes.
 const LARGEST_BODY: usize = 1 << 20;
 
-/// The time within which a body must follow its headers.
-const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time within which a new connection must send the headers of a request, and a body must follow its headers.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How long a connection may be idle after a request. A test suite keeps one open between its tests.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 const ROUTES: &str =
     "POST /steps, /report and /reset, and GET /state, /verdict, /story, /view and /openapi.json";
@@ -95,28 +99,45 @@ pub(super) async fn serve(listener: TcpListener, access: Arc<Access>, cluster: S
         stream.set_nodelay(true).ok();
         let (access, cluster) = (Arc::clone(&access), cluster.clone());
         tokio::spawn(async move {
-            let service = hyper::service::service_fn(|request| async {
-                let (Ok(Answer(response)) | Err(Answer(response))) = answer(request, &access, &cluster).await;
-                Ok::<_, Infallible>(response)
-            });
-            http1::Builder::new()
-                .timer(TokioTimer::new())
-                .serve_connection(TokioIo::new(stream), service)
-                .await
-                .ok();
+            serve_connection(stream, &access, &cluster).await;
             drop(open);
         });
     }
 }
 
+async fn serve_connection(stream: TcpStream, access: &Access, cluster: &Sender<Message>) {
+    let is_admitted = AtomicBool::new(false);
+    let service = hyper::service::service_fn(|request| async {
+        let (Ok(Answer(response)) | Err(Answer(response))) =
+            answer(request, access, &is_admitted, cluster).await;
+        Ok::<_, Infallible>(response)
+    });
+    let mut connection = std::pin::pin!(
+        http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(IDLE_TIMEOUT)
+            .half_close(true)
+            .serve_connection(TokioIo::new(stream), service)
+    );
+    let is_open = tokio::time::timeout(REQUEST_TIMEOUT, &mut connection).await.is_err();
+    if is_open && is_admitted.load(Ordering::Relaxed) {
+        connection.await.ok();
+    }
+}
+
+/// Answers a request. Sets `is_admitted` if the caller may use the API.
 async fn answer(
     request: Request<Incoming>,
     access: &Access,
+    is_admitted: &AtomicBool,
     cluster: &Sender<Message>,
 ) -> Result<Answer, Answer> {
     let (head, body) = request.into_parts();
     access.check(&head.method, &head.headers).map_err(|(status, message)| Answer::error(status, message))?;
-    let call = match (&head.method, head.uri.path()) {
+    is_admitted.store(true, Ordering::Relaxed);
+    // hyper leaves out the body of a response to HEAD.
+    let method = if head.method == Method::HEAD { Method::GET } else { head.method };
+    let call = match (&method, head.uri.path()) {
         (&Method::POST, "/steps") => Call::Steps(text(body).await?),
         (&Method::POST, "/report") => Call::Report(text(body).await?),
         (&Method::POST, "/reset") => text(body).await.map(|_| Call::Reset)?,
@@ -128,7 +149,9 @@ async fn answer(
             return Ok(Answer::of("application/json", include_str!("openapi.json")));
         }
         (_, "/steps" | "/report" | "/reset") => return Err(wrong_method("POST")),
-        (_, "/state" | "/verdict" | "/story" | "/view" | "/openapi.json") => return Err(wrong_method("GET")),
+        (_, "/state" | "/verdict" | "/story" | "/view" | "/openapi.json") => {
+            return Err(wrong_method("GET, HEAD"));
+        }
         _ => {
             return Err(Answer::error(
                 StatusCode::NOT_FOUND,
@@ -158,7 +181,7 @@ fn wrong_method(allowed: &'static str) -> Answer {
 }
 
 async fn text(body: Incoming) -> Result<String, Answer> {
-    let bytes = tokio::time::timeout(BODY_TIMEOUT, Limited::new(body, LARGEST_BODY).collect()).await;
+    let bytes = tokio::time::timeout(REQUEST_TIMEOUT, Limited::new(body, LARGEST_BODY).collect()).await;
     let bytes =
         bytes.map_err(|_| Answer::error(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))?;
     let too_large = |_| {

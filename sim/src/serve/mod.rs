@@ -1,29 +1,34 @@
 //! `trial serve`: runs a session in real time, on real sockets.
 //!
-//! One thread does all I/O with tokio: the brokers' ports (`ports`, `connection`), the control API (`control`), signals
-//! and the user's command. It sends [`Message`]s to the calling thread, which owns the cluster (`server`) and lets
+//! One thread does all I/O with tokio: the brokers' ports (`ports`, `connection`), the control API (`control`), `signals`
+//! and the user's `command`. It sends [`Message`]s to the calling thread, which owns the cluster (`server`) and lets
 //! virtual time follow the wall clock (`pace`).
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the server runs in real time")]
 
 mod access;
 pub(crate) mod chaos;
+mod command;
 mod connection;
 mod control;
 mod election;
+mod memory;
 mod pace;
 mod ports;
 mod server;
 pub(crate) mod session;
+pub(crate) mod signals;
 mod view;
 
 use crate::scenarios::problem::Problem;
 use access::Access;
 use bytes::Bytes;
 use kafka::ids::BrokerId;
+use memory::Memory;
 use server::{End, Notice, Server};
 use session::record::Writer;
 use session::{Setup, Snapshot};
+use signals::Signals;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
@@ -92,8 +97,15 @@ enum Message {
     Control(control::Call, oneshot::Sender<control::Answer>),
     /// The user's command has ended, or could not be started.
     CommandEnded(std::io::Result<ExitStatus>),
-    /// The process has received SIGINT or SIGTERM.
+    /// The process has received a signal, and the user's command has ended if there was one.
     Signal,
+}
+
+impl Message {
+    /// Returns whether the message is about a connection to a broker.
+    fn is_of_client(&self) -> bool {
+        matches!(self, Message::Opened { .. } | Message::Frame { .. } | Message::Closed { .. })
+    }
 }
 
 /// Why the server has stopped.
@@ -117,6 +129,11 @@ pub(crate) fn serve(
     let (sender, messages) = mpsc::channel();
     let Listening { ports, bootstrap, control } =
         listen(&mut setup, brokers, options, runtime.handle(), &sender)?;
+    let signals = runtime.block_on(async { Signals::install(command::TOGETHER) });
+    let signals = signals.map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
+    let (start, started) = oneshot::channel();
+    let mut start = Some(start);
+    runtime.spawn(command::supervise(signals, started, sender));
     let mut writer = options.record.as_ref().map(|(path, limit)| Writer::create(path, *limit)).transpose()?;
     let (stop, stopped) = oneshot::channel::<()>();
     let handle = runtime.handle().clone();
@@ -131,13 +148,13 @@ pub(crate) fn serve(
                 Some(caller) => control::Answer::done(&[]).send(caller),
                 None => {
                     report(Event::Ready { bootstrap: &bootstrap, control: &control });
-                    if let Some(command) = command(options, &bootstrap, &control) {
-                        handle.spawn(run_command(command, sender.clone()));
+                    if let Some((command, start)) = command(options, &bootstrap, &control).zip(start.take()) {
+                        start.send(command).ok();
                     }
                 }
             },
         };
-        let mut server = Server::new(&messages, &ports, &setup, options, &mut notify);
+        let mut server = Server::new((&messages, &ports), Memory::new(&handle), &setup, options, &mut notify);
         let snapshot = match &mut writer {
             Some(writer) => writer.record(&setup, &|_| (), &mut server),
             None => session::run(&setup, &|_| (), &mut server),
@@ -224,41 +241,16 @@ fn listen(
     let (address, listener) = bind(brokers.len())?;
     let access = Access { advertised: host.clone(), token: options.token.clone() };
     runtime.spawn(control::serve(listener, Arc::new(access), sender.clone()));
-    let signal = signal().map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
-    let sender = sender.clone();
-    runtime.spawn(async move {
-        signal.await;
-        sender.send(Message::Signal).ok();
-    });
     let own_host = if options.listen.is_unspecified() { host } else { options.listen.to_string() };
     let control = format!("http://{}", with_port(&own_host, address.port()));
     Ok(Listening { ports: switches, bootstrap: bootstrap.join(","), control })
-}
-
-/// Installs the handlers of SIGINT and SIGTERM, and returns a future that waits for either.
-#[cfg(unix)]
-fn signal() -> std::io::Result<impl Future<Output = ()> + use<>> {
-    use tokio::signal::unix::{SignalKind, signal};
-    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-    Ok(async move {
-        tokio::select! { _ = interrupt.recv() => {}, _ = terminate.recv() => {} }
-    })
-}
-
-/// Installs the handler of Ctrl-C, and returns a future that waits for it.
-#[cfg(windows)]
-fn signal() -> std::io::Result<impl Future<Output = ()> + use<>> {
-    let mut interrupt = tokio::signal::windows::ctrl_c()?;
-    Ok(async move {
-        interrupt.recv().await;
-    })
 }
 
 /// Returns the user's command, with the server's addresses in its environment.
 fn command(options: &Options, bootstrap: &str, control: &str) -> Option<tokio::process::Command> {
     let (program, arguments) = options.command.split_first()?;
     let mut command = tokio::process::Command::new(program);
-    command.args(arguments).kill_on_drop(true);
+    command.args(arguments);
     command.envs([
         ("BOOTSTRAP_SERVERS", bootstrap),
         ("KAFKA_BOOTSTRAP_SERVERS", bootstrap),
@@ -266,8 +258,4 @@ fn command(options: &Options, bootstrap: &str, control: &str) -> Option<tokio::p
     ]);
     command.envs(options.token.iter().map(|token| ("TRIAL_TOKEN", token)));
     Some(command)
-}
-
-async fn run_command(mut command: tokio::process::Command, cluster: Sender<Message>) {
-    cluster.send(Message::CommandEnded(command.status().await)).ok();
 }

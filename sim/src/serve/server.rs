@@ -4,6 +4,7 @@
 use super::chaos::{Chaos, Ending};
 use super::control::{Answer, Call, Query};
 use super::election::ElectionWait;
+use super::memory::Memory;
 use super::pace::{Date, Pace, real_date};
 use super::view::Beginning;
 use super::{Message, Options};
@@ -15,16 +16,16 @@ use crate::serve::session::{
 use bytes::Bytes;
 use hyper::StatusCode;
 use kafka::ids::BrokerId;
-use kafka::time::Time;
-use std::collections::BTreeMap;
+use kafka::time::{Micros, Time};
+use std::collections::{BTreeMap, VecDeque};
 use std::process::ExitStatus;
 use std::sync::mpsc::Receiver;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
-/// The time between two measurements of the process's memory.
-const MEMORY_INTERVAL: Duration = Duration::from_millis(20);
+/// The virtual time that a `skip` step runs before the server looks for calls of the control API and for signals.
+const SKIP_SLICE: Micros = Micros(10_000_000);
 
 /// The most refused frames of one cluster that are reported.
 const MOST_WARNINGS: usize = 20;
@@ -60,16 +61,19 @@ pub(super) struct Server<'a> {
     /// `None` until the cluster is up.
     pace: Option<Pace>,
     date: Option<Date>,
-    /// A message from the I/O thread that waits until virtual time has caught up with its arrival time.
-    arrived: Option<Message>,
+    /// The messages from the I/O thread that wait until virtual time has caught up with their arrival, or until a
+    /// `skip` has ended.
+    arrived: VecDeque<Message>,
+    /// The virtual time up to which `skip` steps run the cluster ahead.
+    skips_to: Time,
     connections: BTreeMap<u64, Connection>,
     /// The callers that wait for their lists of steps.
     lists: BTreeMap<u64, Caller>,
     last_list: u64,
     reporter: Option<Caller>,
     query: Option<(Query, Caller)>,
+    memory: Memory<'a>,
     memory_limit: u64,
-    memory_measured: Instant,
     is_memory_full: bool,
     warnings: usize,
     end: Option<End>,
@@ -80,8 +84,8 @@ pub(super) struct Server<'a> {
 
 impl<'a> Server<'a> {
     pub fn new(
-        messages: &'a Receiver<Message>,
-        ports: &'a BTreeMap<BrokerId, watch::Sender<bool>>,
+        (messages, ports): (&'a Receiver<Message>, &'a BTreeMap<BrokerId, watch::Sender<bool>>),
+        memory: Memory<'a>,
         setup: &Setup,
         options: &'a Options,
         notify: &'a mut dyn FnMut(Notice),
@@ -95,18 +99,19 @@ impl<'a> Server<'a> {
             notify,
             pace: None,
             date: None,
-            arrived: None,
+            arrived: VecDeque::new(),
+            skips_to: Time::ZERO,
             connections: BTreeMap::new(),
             lists: BTreeMap::new(),
             last_list: 0,
             reporter: None,
             query: None,
             memory_limit: options.memory,
-            memory_measured: Instant::now(),
+            memory,
             is_memory_full: false,
             warnings: 0,
             end: None,
-            beginning: Beginning::new(setup),
+            beginning: Beginning::new(setup, options.memory),
             chaos: options.chaos.as_ref().map(Chaos::new),
             election_wait: ElectionWait::default(),
         }
@@ -182,20 +187,18 @@ impl<'a> Server<'a> {
 
     /// Measures the process's memory from time to time. Returns an input if the limit was reached, or no longer is.
     fn check_memory(&mut self) -> Option<Input> {
-        if self.memory_measured.elapsed() < MEMORY_INTERVAL {
-            return None;
-        }
-        self.memory_measured = Instant::now();
-        let (used, limit) = (memory_stats::memory_stats()?.physical_mem as u64, self.memory_limit);
+        let limit = self.memory_limit;
+        let threshold = if self.is_memory_full { limit - limit / 10 } else { limit };
+        let used = self.memory.measure(threshold)?;
         // Refusing writes may not be enough, because other requests use memory too. At 25% above the limit, close the
         // clients' connections.
         if used > limit + limit / 4 && !self.connections.is_empty() {
             self.warn_of(Some(format!("the server uses {} MiB, far above `--memory`", used >> 20)));
             let (connection, _) = self.connections.pop_last()?;
-            self.memory_measured -= MEMORY_INTERVAL;
+            self.memory.measure_again();
             return Some(Input::Closed { connection });
         }
-        let is_full = used > if self.is_memory_full { limit - limit / 10 } else { limit };
+        let is_full = used > threshold;
         if is_full && !self.is_memory_full {
             let limit = limit >> 20;
             (self.notify)(Notice::Warning(format!(
@@ -214,6 +217,21 @@ impl<'a> Server<'a> {
         (self.notify)(Notice::Warning(format!("a connection was closed: {reason}{last}")));
     }
 
+    /// Returns the next action during a `skip` step. Other lists of steps, queries and signals are handled. The requests
+    /// of clients wait, because their timeouts and heartbeats follow the wall clock.
+    fn next_in_skip(&mut self, now: Time) -> Next {
+        loop {
+            // A message of another kind is always handled before the next one is received, so it is the last.
+            if self.arrived.back().is_some_and(|last| !last.is_of_client()) {
+                let action = self.arrived.pop_back().and_then(|message| self.on_message(message));
+                return action.expect("only a client's message can need no action");
+            }
+            let Ok(message) = self.messages.try_recv() else { break };
+            self.arrived.push_back(message);
+        }
+        Next::RunTo(self.skips_to.min(now + SKIP_SLICE))
+    }
+
     /// Waits for a message, a random fault, or the time of the next event.
     fn next_in_real_time(&mut self, now: Time, due: Time) -> Next {
         if self.pace.is_none() {
@@ -230,7 +248,7 @@ impl<'a> Server<'a> {
                 let json = format!(r#"[{{"age": "{lag}ms", "allow_no_effect": true}}]"#);
                 return Next::Input(Input::Steps { id: self.last_list, json });
             }
-            if let Some(message) = self.arrived.take() {
+            if let Some(message) = self.arrived.pop_front() {
                 match self.on_message(message) {
                     Some(next) => return next,
                     None => continue,
@@ -243,7 +261,7 @@ impl<'a> Server<'a> {
             }
             let due = self.chaos.as_ref().map_or(due, |chaos| chaos.due().min(due));
             let wait = pace.wait_for(due).min(Duration::from_secs(1));
-            self.arrived = self.messages.recv_timeout(wait).ok();
+            self.arrived.extend(self.messages.recv_timeout(wait));
             if let Some(slipped) = pace.adjust(now, due) {
                 return Next::Input(Input::Slipped(slipped));
             }
@@ -258,10 +276,12 @@ impl<'a> Server<'a> {
 
 impl Outside for Server<'_> {
     fn next(&mut self, now: Time, due: Time) -> Next {
-        let next = match self.end.is_none().then(|| self.next_in_real_time(now, due)) {
-            None | Some(Next::End) => self.next_until_end(due),
-            Some(next) => next,
+        let next = match self.end {
+            Some(_) => Next::End,
+            None if now < self.skips_to => self.next_in_skip(now),
+            None => self.next_in_real_time(now, due),
         };
+        let next = if matches!(next, Next::End) { self.next_until_end(due) } else { next };
         self.beginning.add(now, &next);
         next
     }
@@ -279,6 +299,7 @@ impl Outside for Server<'_> {
                 self.ports[&broker].send_replace(accepts);
                 self.connections.retain(|_, open| accepts || open.is_used || open.broker != broker);
             }
+            Output::Skipping { until } => self.skips_to = self.skips_to.max(until),
             Output::StepsDone { id, outcome } => {
                 self.election_wait.on_list_done(id);
                 if let Some(chaos) = self.chaos.as_mut().filter(|chaos| chaos.owns(id)) {

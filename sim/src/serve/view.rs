@@ -13,6 +13,9 @@ use tokio::sync::oneshot;
 const MOST_INPUTS: usize = 10_000;
 const MOST_BYTES: usize = 32 << 20;
 
+/// The inputs take at most one part in this many of `--memory`, because deleting a topic does not free them.
+const SHARE_OF_MEMORY: u64 = 16;
+
 /// The virtual time at which the page ends at the latest. An idle cluster also has events.
 const LATEST: Time = Time(600_000_000);
 
@@ -23,6 +26,7 @@ const STACK: usize = 8 << 20;
 pub(super) struct Beginning {
     journal: Journal,
     bytes: usize,
+    most_bytes: usize,
     /// The limit that the session has exceeded, in words.
     exceeded: Option<String>,
     /// Shared with the thread that builds a page, so a reference count above 1 means that a page is being built.
@@ -30,9 +34,11 @@ pub(super) struct Beginning {
 }
 
 impl Beginning {
-    pub fn new(setup: &Setup) -> Beginning {
+    /// `memory` is the memory limit of the server in bytes.
+    pub fn new(setup: &Setup, memory: u64) -> Beginning {
         let journal = Journal { setup: setup.clone(), inputs: Vec::new(), end: Time::ZERO };
-        Beginning { journal, bytes: 0, exceeded: None, builder: Arc::new(()) }
+        let most_bytes = (memory / SHARE_OF_MEMORY).min(MOST_BYTES as u64) as usize;
+        Beginning { journal, bytes: 0, most_bytes, exceeded: None, builder: Arc::new(()) }
     }
 
     /// Stores the session's action `next` at time `now` for later replays, unless a size or time limit is exceeded.
@@ -42,8 +48,6 @@ impl Beginning {
         }
         let Journal { inputs, end, .. } = &mut self.journal;
         if now > LATEST {
-            // Drop a final list of steps: it may have begun a `skip`, which would take the replay past the time limit.
-            inputs.pop_if(|(at, input)| *at == *end && matches!(input, Input::Steps { .. }));
             self.exceeded = Some(format!("{} minutes of virtual time", LATEST.millis() / 60_000));
             return;
         }
@@ -54,8 +58,9 @@ impl Beginning {
             Input::Steps { json, .. } | Input::Report { json } => json.len(),
             _ => 0,
         };
-        if self.bytes > MOST_BYTES || inputs.len() == MOST_INPUTS {
-            self.exceeded = Some(format!("{MOST_INPUTS} requests or {} MiB of requests", MOST_BYTES >> 20));
+        if self.bytes > self.most_bytes || inputs.len() == MOST_INPUTS {
+            self.exceeded =
+                Some(format!("{MOST_INPUTS} requests or {} MiB of requests", self.most_bytes >> 20));
             return;
         }
         inputs.push((now, input.clone()));

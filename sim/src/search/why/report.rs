@@ -10,7 +10,7 @@ use super::failure::Failure;
 use super::fixing_changes::{FixingChanges, Reason};
 use super::slice::{Slice, SliceEvent};
 use super::variations::{Ruled, Spared, WithoutField};
-use crate::observers::trace::layout::{PAGE, wrapped};
+use crate::observers::trace::layout::{PAGE, harmless, wrapped};
 use crate::scenarios::step::Step;
 use serde_json::{Value, json};
 
@@ -63,7 +63,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
             "Failure in Kafka {release} with seed {seed}: {failure}",
             release = why.case.release,
             seed = why.case.seed,
-            failure = why.failure
+            failure = harmless(&why.failure.to_string())
         ),
         String::new(),
         "What led to the failure".to_owned(),
@@ -87,7 +87,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
 /// Formats the events that led to a failure as lines of the report.
 pub(crate) fn event_lines(selected: &[SliceEvent]) -> Vec<String> {
     let width = selected.iter().map(|one| one.who.chars().count()).max().unwrap_or(0);
-    selected.iter().map(|one| line(one, width)).collect()
+    selected.iter().map(|one| harmless(&line(one, width)).into_owned()).collect()
 }
 
 /// Formats one of the events that led to a failure as JSON.

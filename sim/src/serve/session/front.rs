@@ -81,6 +81,7 @@ impl<'a> Front<'a> {
             Input::Report { json } => self.outside.output(Output::Reported(world.report_application(&json))),
             Input::MemoryFull(is_full) => {
                 self.translator.set_memory_full(is_full);
+                world.checks.set_memory_full(is_full);
                 let state =
                     if is_full { "has reached its memory limit, and refuses" } else { "again accepts" };
                 world.recorder.say(Voice::Says, &format!("The server {state} new records and partitions."));
@@ -236,7 +237,7 @@ impl Driver for Front<'_> {
     }
 
     fn skip(&mut self, world: &World, until: Time, expire: Vec<NodeId>) {
-        self.horizon = self.horizon.max(until);
+        self.outside.output(Output::Skipping { until });
         self.heartbeats.begin_skip(world.now(), until, expire);
     }
 }

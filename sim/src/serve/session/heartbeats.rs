@@ -19,8 +19,10 @@ const MOST_PER_CONNECTION: usize = 100;
 pub(super) struct Heartbeats {
     /// The members that have used each connection of a real client.
     members: BTreeMap<ConnectionId, Members>,
-    /// The connection that the session uses in place of a real client's connection, and its unanswered heartbeats.
-    substitutes: BTreeMap<ConnectionId, (ConnectionId, usize)>,
+    /// The connection that the session uses in place of a real client's connection.
+    substitutes: BTreeMap<ConnectionId, ConnectionId>,
+    /// The number of unanswered heartbeats on each of those connections that is still open.
+    unanswered: BTreeMap<ConnectionId, usize>,
     skip: Option<Skip>,
 }
 
@@ -79,7 +81,8 @@ impl Heartbeats {
     pub fn send_round(&mut self, world: &mut World) {
         let Some(skip) = self.skip.as_mut().filter(|skip| world.now() < skip.until) else {
             self.skip = None;
-            for (substitute, _) in std::mem::take(&mut self.substitutes).into_values() {
+            self.unanswered.clear();
+            for substitute in std::mem::take(&mut self.substitutes).into_values() {
                 world.close_external(substitute);
             }
             return;
@@ -89,14 +92,16 @@ impl Heartbeats {
             if skip.expire.iter().any(|node| node == client || Some(*node) == world.nodes.all_clients) {
                 continue;
             }
-            let connect = || (world.connect_external(*client, *broker), 0);
-            let (substitute, unanswered) = self.substitutes.entry(*connection).or_insert_with(connect);
+            let open = self.substitutes.get(connection).filter(|known| self.unanswered.contains_key(known));
+            let substitute = open.copied().unwrap_or_else(|| world.connect_external(*client, *broker));
+            self.substitutes.insert(*connection, substitute);
+            let unanswered = self.unanswered.entry(substitute).or_default();
             if *unanswered == 0 {
                 *unanswered = heartbeats.len();
                 let version =
                     ApiKey::Heartbeat.newest_version(world.nodes.slot(*broker).era.release).unwrap_or(0);
                 for heartbeat in heartbeats {
-                    world.send_external(*substitute, version, heartbeat.clone().into());
+                    world.send_external(substitute, version, heartbeat.clone().into());
                 }
             }
         }
@@ -104,12 +109,11 @@ impl Heartbeats {
 
     /// Handles a response on a connection that [`Heartbeats::send_round`] has opened, or its loss.
     pub fn on_arrival(&mut self, event: &ExternalEvent) {
-        self.substitutes.retain(|_, (substitute, unanswered)| match event {
-            ExternalEvent::Closed(connection) => connection != substitute,
+        match event {
+            ExternalEvent::Closed(connection) => _ = self.unanswered.remove(connection),
             ExternalEvent::Response(connection, _) => {
-                *unanswered -= usize::from(connection == substitute);
-                true
+                self.unanswered.entry(*connection).and_modify(|unanswered| *unanswered -= 1);
             }
-        });
+        }
     }
 }

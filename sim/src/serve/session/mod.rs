@@ -86,6 +86,8 @@ pub(crate) enum Output {
     Close { connection: u64, refusal: Option<String> },
     /// Whether a broker's port accepts connections from now on.
     Listening { broker: BrokerId, accepts: bool },
+    /// A `skip` step has begun. Virtual time must pass at once until `until`.
+    Skipping { until: Time },
     /// A list of steps has ended, with warnings if it succeeded.
     StepsDone { id: u64, outcome: Result<Vec<String>, ListError> },
     /// An application's report was accepted, or was invalid.
@@ -119,7 +121,7 @@ pub(crate) enum Next {
 /// The source of a session's inputs, and the receiver of its outputs.
 pub(crate) trait Outside {
     /// Called when all events up to `now` are handled. The next event is at `due`. `now` can be later than the last
-    /// [`Next::RunTo`], because start-up and `skip` steps let time pass by themselves.
+    /// [`Next::RunTo`], because start-up lets time pass by itself.
     fn next(&mut self, now: Time, due: Time) -> Next;
     fn output(&mut self, output: Output);
     /// Reads the current state of the session without changing it. Called in response to [`Next::Inspect`].

@@ -68,7 +68,7 @@ struct Records {
     lost: Vec<LostRecord>,
     /// Sent with `acks=0`, and so neither acknowledged nor traced.
     sent_without_acks: u64,
-    /// The ranges of offsets that a group has committed although no client has fetched them.
+    /// The ranges of offsets that a group has committed past without fetching them.
     skipped: Vec<SkippedOffsets>,
     /// The number of offsets in all skipped ranges.
     skipped_count: u64,
@@ -94,6 +94,8 @@ struct SkippedOffsets {
     partition: i32,
     first_offset: i64,
     last_offset: i64,
+    /// Whether the group began at the end of the partition, after these offsets.
+    started_at_end: bool,
 }
 
 /// The transactions whose outcome was confirmed to a real client.
@@ -289,6 +291,7 @@ impl SkippedOffsets {
             partition: skipped.partition.partition,
             first_offset: skipped.offsets.start,
             last_offset: skipped.offsets.end - 1,
+            started_at_end: skipped.started_at_end,
         }
     }
 }

@@ -1,14 +1,18 @@
 //! Tests `trial serve` from outside: faults on real connections, the control API, and bad input.
 
 mod chaos;
+mod lists;
+#[cfg(unix)]
+mod signals;
 mod story;
 mod support;
 
 use bytes::Buf;
 use std::io::Write;
-use std::net::TcpStream;
+use std::net::{Shutdown, TcpStream};
 use std::process::Command;
-use support::{Client, Server, string, take_string};
+use support::{Client, Server, connect, string, take_string};
+use xxhash_rust::xxh3::xxh3_64;
 
 const CREATE_ORDERS: &str = r#"[
     {"create_topic": {"topic": "orders", "assignment": [[0, 1, 2]]}},
@@ -176,6 +180,78 @@ fn a_reset_gives_a_fresh_cluster_on_the_same_ports() {
     assert_eq!(server.post("/reset", "").0, 200);
     assert!(client.receive().is_none() && server.client(1, "shop").is_served());
     assert_eq!(server.get("/state")["topics"], serde_json::json!({}));
+}
+
+#[test]
+fn a_reset_and_the_deletion_of_a_topic_free_the_memory_limit() {
+    const CREATE: &str = r#"[{"create_topic": {"topic": "large", "assignment": [[0]]}}, {"skip": "2s"}]"#;
+    let server = Server::start(&["--memory", "150", "--record-id", "value"]);
+    // The simulated disk compresses its files, so the value must not repeat itself.
+    let value: String = (0..50_000u64).map(|n| format!("{:016x}", xxh3_64(&n.to_be_bytes()))).collect();
+    let fill = || {
+        server.steps(CREATE);
+        let mut client = server.client(0, "shop");
+        server.retry(|| client.produce("large", 1, &value).unwrap().0);
+        let is_taken = |_: &i32| client.produce("large", 1, &value).is_some_and(|(error, _)| error == 0);
+        assert!((20..1000).contains(&(0..1000).take_while(is_taken).count()));
+    };
+    fill();
+    assert_eq!(server.post("/reset", "").0, 200);
+    fill();
+    server.steps(r#"[{"delete_topic": {"topic": "large"}}, {"skip": "2m"}]"#);
+    server.steps(CREATE);
+    let mut client = server.client(0, "shop");
+    while client.produce("large", 1, "small").unwrap().0 != 0 {
+        server.steps(r#"[{"run_for": "20ms"}]"#);
+        assert!(server.get("/state")["time_ms"].as_u64().unwrap() < 180_000, "the memory stays full");
+    }
+}
+
+#[test]
+fn a_group_that_starts_at_the_end_is_named_with_the_records_that_it_missed() {
+    let server = Server::start(&["--brokers", "1", "--record-id", "value"]);
+    server.steps(r#"[{"create_topic": {"topic": "orders"}}, {"skip": "2s"}]"#);
+    let (mut early, mut late) = (server.client(0, "early"), server.client(0, "late"));
+    server.retry(|| early.call(10, 0, &string("early")).unwrap().get_i16());
+    assert_eq!((early.produce("orders", -1, "missed"), late.end_offset("orders")), (Some((0, 0)), 1));
+    assert_eq!(early.produce("orders", -1, "read"), Some((0, 1)));
+    for (client, group, from) in [(&mut early, "early", 0), (&mut late, "late", 1)] {
+        client.fetch("orders", from);
+        server.retry(|| client.commit(group, "orders", 2));
+    }
+    assert_eq!(server.post("/report", r#"{"processed": ["read"], "group": "late"}"#).0, 200);
+    let verdict = server.get("/verdict");
+    let wanted = serde_json::json!([{
+        "group": "late", "topic": "orders", "partition": 0, "first_offset": 0, "last_offset": 0, "started_at_end": true
+    }]);
+    assert_eq!(verdict["records"]["skipped"], wanted);
+    assert!(
+        verdict["summary"].to_string().contains("offset 0, because the group started at the end"),
+        "{verdict}"
+    );
+    assert!(
+        verdict["application"]["losses"][0]["cause"].to_string().contains("started at the end"),
+        "{verdict}"
+    );
+}
+
+#[test]
+fn a_client_that_has_closed_its_sending_side_gets_its_responses() {
+    let server = Server::start(&[]);
+    let mut client = server.client(0, "shop");
+    (0..2).for_each(|_| client.send(18, 0, &[]));
+    client.stream.shutdown(Shutdown::Write).unwrap();
+    assert_eq!([(); 3].map(|()| client.receive().is_some()), [true, true, false]);
+    for (method, has_body) in [("GET", true), ("HEAD", false)] {
+        let mut stream = connect(&server.control);
+        write!(stream, "{method} /state HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        let response = std::io::read_to_string(stream).unwrap();
+        assert!(
+            response.starts_with("HTTP/1.1 200") && response.contains("brokers") == has_body,
+            "{response}"
+        );
+    }
 }
 
 #[test]

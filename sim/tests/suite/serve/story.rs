@@ -55,9 +55,9 @@ fn the_page_shows_real_clients_and_says_when_it_is_incomplete() {
     let page = server.text("/view");
     assert!(page.starts_with("<!doctype html>") && page.contains(r#""name":"client:shop""#));
     assert!(page.contains("write 1 record to orders") && !page.contains(INCOMPLETE));
-    server.steps(r#"[{"skip": "11m"}]"#);
+    server.steps(r#"[{"skip": "11m"}, {"say": "too late"}]"#);
     let page = server.text("/view");
     assert!(
-        page.contains("write 1 record to orders") && page.contains(INCOMPLETE) && !page.contains("skip 11m")
+        page.contains("write 1 record to orders") && page.contains(INCOMPLETE) && !page.contains("too late")
     );
 }

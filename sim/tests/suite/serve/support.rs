@@ -80,9 +80,15 @@ impl Server {
     pub fn client(&self, broker: usize, id: &'static str) -> Client {
         Client { stream: connect(&self.brokers[broker]), id }
     }
+
+    /// Repeats a request until it returns the error code 0, and lets a second pass after each failure.
+    pub fn retry(&self, mut request: impl FnMut() -> i16) {
+        let failures = (0..60).take_while(|_| request() != 0).inspect(|_| self.steps(r#"[{"skip": "1s"}]"#));
+        assert!(failures.count() < 60, "the request keeps failing");
+    }
 }
 
-fn connect(address: &str) -> TcpStream {
+pub fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     stream
@@ -96,6 +102,11 @@ pub struct Client {
 
 pub fn string(text: &str) -> Vec<u8> {
     [&(text.len() as i16).to_be_bytes(), text.as_bytes()].concat()
+}
+
+/// Returns the start of a list with one topic, up to the number of its only partition, 0.
+fn first_partition(topic: &str) -> Vec<u8> {
+    [&[0, 0, 0, 1], &string(topic)[..], &[0, 0, 0, 1, 0, 0, 0, 0]].concat()
 }
 
 pub fn take_string(bytes: &mut Bytes) -> String {
@@ -144,9 +155,30 @@ impl Client {
         peeked.is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
     }
 
+    /// Commits an offset of partition 0 of a topic for a group without members. Returns the error code.
+    pub fn commit(&mut self, group: &str, topic: &str, offset: i64) -> i16 {
+        let member = [string(group), vec![255; 4], string(""), vec![255; 8]].concat();
+        let body = [member, first_partition(topic), offset.to_be_bytes().to_vec(), string("")].concat();
+        self.call(8, 2, &body).unwrap().slice(first_partition(topic).len()..).get_i16()
+    }
+
+    /// Asks for the end offset of partition 0 of a topic.
+    pub fn end_offset(&mut self, topic: &str) -> i64 {
+        let body = [vec![255; 4], first_partition(topic), vec![255; 8]].concat();
+        self.call(2, 1, &body).unwrap().slice(first_partition(topic).len() + 2 + 8..).get_i64()
+    }
+
+    /// Fetches from partition 0 of a topic, without waiting for records.
+    pub fn fetch(&mut self, topic: &str, offset: i64) {
+        let most_bytes = (1i32 << 20).to_be_bytes().to_vec();
+        let limits = [vec![255; 4], vec![0; 8], most_bytes.clone(), vec![0]].concat();
+        let body = [limits, first_partition(topic), offset.to_be_bytes().to_vec(), most_bytes].concat();
+        self.call(1, 4, &body).unwrap();
+    }
+
     /// Writes one record to partition 0 of a topic with Produce v3. Returns the error code and the offset.
-    pub fn produce(&mut self, topic: &str, acks: i16, value: &'static str) -> Option<(i16, i64)> {
-        let record = ProducerRecord { key: None, value: Some(value.into()), headers: Vec::new() };
+    pub fn produce(&mut self, topic: &str, acks: i16, value: &str) -> Option<(i16, i64)> {
+        let record = ProducerRecord { key: None, value: Some(value.to_owned().into()), headers: Vec::new() };
         let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
         let batch = kafka::log::records::build_at(Timestamp(now), &[record]);
         let mut body = Vec::new();

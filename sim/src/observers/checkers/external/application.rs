@@ -21,6 +21,9 @@ use std::sync::Arc;
 /// The most memory for the ids of deleted records, in bytes. The oldest ids are forgotten first.
 const MOST_DELETED_BYTES: usize = 64 << 20;
 
+/// The most memory for the ids of deleted records while the server has reached its memory limit.
+const MOST_DELETED_BYTES_IF_FULL: usize = 1 << 20;
+
 /// The most memory for reported ids, in bytes. A report that needs more is refused.
 const MOST_REPORTED_BYTES: usize = 256 << 20;
 
@@ -43,6 +46,8 @@ pub(super) struct Application {
     /// the batch, its entry also has the partition and offset of its first record.
     deleted: Arc<VecDeque<(Option<Place>, Ids)>>,
     deleted_bytes: usize,
+    /// Whether the server has reached its memory limit.
+    is_memory_full: bool,
     /// Whether the ids of some deleted records have been forgotten.
     has_forgotten: bool,
     /// The reports so far. `None` before the first one.
@@ -129,11 +134,15 @@ impl Application {
     /// Stores the ids of an acknowledged batch that was deleted on purpose.
     pub fn keep_deleted(&mut self, place: Option<Place>, ids: Option<Ids>) {
         let Some(ids) = ids else { return };
-        let deleted = Arc::make_mut(&mut self.deleted);
         self.deleted_bytes += size(&ids);
-        deleted.push_back((place, ids));
-        while self.deleted_bytes > MOST_DELETED_BYTES
-            && let Some((_, oldest)) = deleted.pop_front()
+        Arc::make_mut(&mut self.deleted).push_back((place, ids));
+        self.forget_oldest_deleted();
+    }
+
+    fn forget_oldest_deleted(&mut self) {
+        let most = if self.is_memory_full { MOST_DELETED_BYTES_IF_FULL } else { MOST_DELETED_BYTES };
+        while self.deleted_bytes > most
+            && let Some((_, oldest)) = Arc::make_mut(&mut self.deleted).pop_front()
         {
             self.deleted_bytes -= size(&oldest);
             self.has_forgotten = true;
@@ -237,6 +246,12 @@ impl Checks {
     /// Sets the part of a record that holds its id.
     pub(crate) fn set_record_id(&mut self, record_id: RecordId) {
         self.external.application.record_id = Some(record_id);
+    }
+
+    /// Stores whether the server has reached its memory limit. If so, the ids of most deleted records are forgotten.
+    pub(crate) fn set_memory_full(&mut self, is_full: bool) {
+        self.external.application.is_memory_full = is_full;
+        self.external.application.forget_oldest_deleted();
     }
 
     /// Returns the id of a record in an acknowledged batch. `index` is the position of the record in the batch.
@@ -422,6 +437,10 @@ impl Checks {
         let is_deleted = |(partition, offset): &Place| {
             self.history.get(*partition).is_some_and(|committed_log| *offset < committed_log.deleted)
         };
+        let late_starts =
+            self.skipped_by_external_groups().into_iter().filter(|skipped| skipped.started_at_end);
+        let late_starts: BTreeMap<_, _> =
+            late_starts.map(|one| ((one.group, one.partition), one.offsets)).collect();
         let [mut lost, mut undecided, mut expired, mut pending] = [(); 4].map(|()| BTreeSet::new());
         for (id, places) in
             records.readable.iter().filter(|(topic, _)| is_input(topic)).flat_map(|(_, ids)| ids)
@@ -435,13 +454,18 @@ impl Checks {
             let is_deleted = places.iter().all(is_deleted);
             match passed {
                 Some((committed, group)) if lost.insert(id) => {
-                    let deleted = if is_deleted { DELETED } else { "" };
+                    let (partition, offset) = places[0];
+                    let reason = match late_starts.get(&(Arc::clone(group), partition)) {
+                        _ if is_deleted => DELETED,
+                        Some(skipped) if skipped.contains(&offset.0) => STARTED_AT_END,
+                        _ => "",
+                    };
                     account.lost.push(ApplicationLoss {
                         id: id.clone(),
                         place: Some(places[0]),
                         group: Some(Arc::clone(group)),
                         cause: format!(
-                            "never reported as processed, but group {group} has committed offset {committed}{deleted}"
+                            "never reported as processed, but group {group} has committed offset {committed}{reason}"
                         ),
                     });
                 }
@@ -456,6 +480,8 @@ impl Checks {
             (unless_lost(undecided), unless_lost(expired), unless_lost(pending));
     }
 }
+
+const STARTED_AT_END: &str = ". The group started at the end of the partition, after this record";
 
 const DELETED: &str =
     ". Retention or DeleteRecords has deleted the record, possibly before the group read it";

@@ -14,15 +14,18 @@ const LEAST_REQUESTS: u64 = 4096;
 
 impl Checks {
     /// Forgets deleted batches if enough requests have arrived. The interval grows with the ledger, so that the cost
-    /// per request stays constant.
+    /// per request stays constant. A deleted topic is forgotten at the next request, which may need its memory.
     pub(super) fn forget_if_due(&mut self, now: Time) {
-        if self.external.requests >= self.external.forget_at.max(LEAST_REQUESTS) {
+        if std::mem::take(&mut self.external.has_deleted_topic)
+            || self.external.requests >= self.external.forget_at.max(LEAST_REQUESTS)
+        {
             self.forget_deleted_batches(now);
             let interval = LEAST_REQUESTS.max(self.ledger.external_sends().len() as u64 / 8);
             self.external.forget_at = self.external.requests + interval;
         }
     }
 
+    /// Forgets the batches that retention, DeleteRecords or the deletion of their topic has removed.
     #[cold]
     pub(in crate::observers::checkers) fn forget_deleted_batches(&mut self, now: Time) {
         let Checks { history, ledger, external, .. } = self;
@@ -52,7 +55,7 @@ impl Checks {
         }
         ledger.transactions.forget_external(gone.iter().map(|send| send.id));
         external.writes.forget_below(start);
-        external.reads.forget_below(start);
+        external.fetches.forget_below(start);
         // The final check of simulated producers' records needs the history of all deleted batches and all reads.
         if ledger.count() > 0 {
             return;

@@ -11,12 +11,13 @@ mod forget;
 mod judged;
 mod reads;
 mod record_id;
+mod skipped;
 mod writes;
 
 pub(crate) use application::ApplicationAccount;
 pub(crate) use record_id::RecordId;
 #[cfg(feature = "cli")]
-pub(crate) use {application::ApplicationLoss, judged::Judgement, reads::Skipped};
+pub(crate) use {application::ApplicationLoss, judged::Judgement, skipped::Skipped};
 
 use super::memory::transactions::{End, TransactionKey};
 use super::{Checks, Context, Finding};
@@ -44,10 +45,13 @@ pub(super) struct External {
     groups: BTreeSet<Arc<str>>,
     writes: writes::Writes,
     reads: reads::Reads,
+    fetches: skipped::Fetches,
     application: application::Application,
     counts: Counts,
     /// The checkers next discard their data about deleted records when `requests` reaches this value.
     forget_at: u64,
+    /// Whether a topic was deleted since the checkers last discarded such data.
+    has_deleted_topic: bool,
 }
 
 /// Totals of the traffic of external clients. They include the records that the checkers have forgotten.
@@ -138,7 +142,14 @@ impl Checks {
         let transactions = &mut self.ledger.transactions;
         match request {
             Request::Produce(produce) => Some(Asks::Produce(self.on_produce_request(exchange, produce))),
-            Request::Fetch(_) | Request::CompleteFetch(_) => Some(Asks::Fetch(request.as_fetch()?.isolation)),
+            Request::Fetch(_) | Request::CompleteFetch(_) => {
+                self.external.fetches.on_fetch_request(exchange.node);
+                Some(Asks::Fetch(request.as_fetch()?.isolation))
+            }
+            Request::SyncGroup(sync) => {
+                self.external.fetches.on_group_request(exchange.node, &sync.group);
+                None
+            }
             Request::ListOffsets(list) => {
                 let latest = list.partitions.iter().filter(|(_, query, _)| *query == OffsetQuery::Latest);
                 let queries = latest.map(|(partition, ..)| {
@@ -151,6 +162,7 @@ impl Checks {
             }
             Request::OffsetCommit(commit) => {
                 self.external.groups.insert(Arc::clone(&commit.group));
+                self.external.fetches.on_group_request(exchange.node, &commit.group);
                 transactions.on_plain_offsets(&commit.group);
                 None
             }
@@ -161,6 +173,7 @@ impl Checks {
                     transactions.on_external_offset(key, (Arc::clone(group), one.partition), one.offset);
                 }
                 self.external.groups.insert(Arc::clone(group));
+                self.external.fetches.on_group_request(exchange.node, group);
                 Some(Asks::TransactionOffsets(key, Arc::clone(group)))
             }
             Request::EndTxn(end) => {
@@ -232,7 +245,10 @@ impl Checks {
 
     /// Forgets the unanswered requests of a connection that has ended.
     pub(crate) fn on_external_close(&mut self, connection: ConnectionId) {
-        self.external.calls.retain(|(of, _), _| *of != connection);
+        let own = self.external.calls.range((connection, CallId(0))..=(connection, CallId(u64::MAX)));
+        for call in own.map(|(call, _)| *call).collect::<Vec<_>>() {
+            self.external.calls.remove(&call);
+        }
         self.external.writes.on_close(connection);
     }
 
@@ -252,8 +268,10 @@ impl External {
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         if self.requests > 0 {
             self.deleted_after.insert(partition, self.requests);
+            self.has_deleted_topic = true;
             self.writes.topic_is_deleted(partition);
             self.reads.topic_is_deleted(partition);
+            self.fetches.topic_is_deleted(partition);
             self.application.topic_is_deleted(partition);
         }
     }

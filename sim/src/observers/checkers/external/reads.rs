@@ -3,8 +3,6 @@
 use super::{Answer, unambiguous};
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::deletion::is_of_deleted_topic;
-use crate::observers::checkers::memory::cleanup::CleanupHistory;
-use crate::observers::checkers::properties::at_least_once::Done;
 use crate::observers::checkers::properties::{
     committed_read, consistent_read, end_offset_monotone, offset_unique, read_below_high_watermark,
 };
@@ -16,14 +14,10 @@ use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use kafka::messages::fetch::{AbortedTransaction, FetchedPartition, IsolationLevel};
 use kafka::messages::list_offsets::ListOffsetsResponse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
-use std::sync::Arc;
 
 /// What the checkers remember about external consumers.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Reads {
-    /// The offsets of each partition that any external client has fetched.
-    fetched: BTreeMap<TopicPartition, Done>,
     /// The latest end offset that each client has received for each partition. The key says whether the client asked
     /// for the last stable offset.
     end_offsets: BTreeMap<(NodeId, TopicPartition, bool), EndOffset>,
@@ -46,25 +40,9 @@ pub(super) struct EndOffsetQuery {
     earlier: Option<(Offset, BrokerId)>,
 }
 
-/// Offsets below a group's committed offset that no external client has fetched.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Skipped {
-    pub group: Arc<str>,
-    pub partition: TopicPartition,
-    pub offsets: Range<i64>,
-}
-
 impl Reads {
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        self.fetched.remove(&partition);
         self.end_offsets.retain(|(_, of, _), _| *of != partition);
-    }
-
-    /// Forgets which offsets below `start` of their partition were fetched.
-    pub fn forget_below(&mut self, start: impl Fn(TopicPartition) -> Offset) {
-        for (partition, fetched) in &mut self.fetched {
-            fetched.add(0..start(*partition).0);
-        }
     }
 }
 
@@ -98,7 +76,7 @@ impl Checks {
         };
         self.external.counts.fetched += batches.len() as u64;
         if !is_compacted {
-            self.external.reads.fetched.entry(partition).or_default().add(from.0..position.0);
+            self.external.fetches.on_fetched(node, partition, from.0..position.0);
         }
         let (history, context) = (&mut self.history, &mut answer.context(&self.ledger, &self.force));
         read_below_high_watermark::on_delivery(node, &delivery, history, context);
@@ -184,6 +162,7 @@ impl Checks {
                 .reads
                 .end_offsets
                 .insert(key, EndOffset { offset, broker, leader_epoch: state.leader_epoch });
+            self.external.fetches.on_end_offset(node, partition, offset);
             self.external.counts.end_offsets += 1;
             let context = &mut answer.context(&self.ledger, &self.force);
             end_offset_monotone::check(node, partition, (offset, broker), earlier, &self.history, context);
@@ -197,27 +176,6 @@ impl Checks {
         // If the group was deleted or has expired, its last committed offset still shows how far it has consumed.
         let last = seen.committed.get(&partition).filter(|_| self.history.deleted.get(partition).is_none());
         stored.or(last.map(|(offset, _)| *offset))
-    }
-
-    /// Returns the offsets that a group's committed offset has passed although no external client has fetched them.
-    /// Offsets below the first fetched one do not count. This is no violation, because a seek has the same effect.
-    pub(crate) fn skipped_by_external_groups(&self) -> Vec<Skipped> {
-        let mut all = Vec::new();
-        for (&partition, fetched) in &self.external.reads.fetched {
-            let is_compacted = self.history.cleanups.get(partition).is_some_and(CleanupHistory::is_compacted);
-            let Some(committed_log) = self.history.get(partition).filter(|_| !is_compacted) else { continue };
-            for group in &self.external.groups {
-                let Some(committed) = self.committed_offset(group, partition) else { continue };
-                let gaps =
-                    fetched.gaps(committed_log.deleted.0, committed.min(committed_log.committed_end()).0);
-                all.extend(gaps.into_iter().map(|offsets| Skipped {
-                    group: Arc::clone(group),
-                    partition,
-                    offsets,
-                }));
-            }
-        }
-        all
     }
 }
 

@@ -24,7 +24,7 @@ use std::sync::Arc;
 #[derive(Clone, Default, Debug)]
 pub(super) struct Writes {
     /// The latest acknowledged batch of each writer in each partition, with its base sequence.
-    latest: BTreeMap<(Writer, TopicPartition), (i32, BatchInfo)>,
+    latest: BTreeMap<Writer, BTreeMap<TopicPartition, (i32, BatchInfo)>>,
     /// For each `transactional.id`, the producer that has acquired it most recently, and that producer's client node.
     owners: BTreeMap<Arc<str>, (ProducerIdAndEpoch, NodeId)>,
 }
@@ -68,16 +68,19 @@ impl Part {
 
 impl Writes {
     pub fn on_close(&mut self, connection: ConnectionId) {
-        self.latest.retain(|(writer, _), _| *writer != Writer::Connection(connection));
+        self.latest.remove(&Writer::Connection(connection));
     }
 
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        self.latest.retain(|(_, of), _| *of != partition);
+        self.latest.values_mut().for_each(|batches| _ = batches.remove(&partition));
     }
 
     /// Forgets the batches that are below `start` of their partition.
     pub fn forget_below(&mut self, start: impl Fn(TopicPartition) -> Offset) {
-        self.latest.retain(|(_, partition), (_, batch)| batch.last_offset >= start(*partition));
+        self.latest.retain(|_, batches| {
+            batches.retain(|partition, (_, batch)| batch.last_offset >= start(*partition));
+            !batches.is_empty()
+        });
     }
 
     /// Stores an acknowledged batch. Returns it and the writer's previous batch in the order in which they were sent.
@@ -90,12 +93,12 @@ impl Writes {
         let sequence = part.header.base_sequence;
         if !part.is_idempotent() {
             // A broker answers the requests of a connection in order.
-            let (_, previous) =
-                self.latest.insert((Writer::Connection(connection), part.partition), (0, batch))?;
+            let batches = self.latest.entry(Writer::Connection(connection)).or_default();
+            let (_, previous) = batches.insert(part.partition, (0, batch))?;
             return Some([previous, batch]);
         }
-        let key = (Writer::Idempotent(part.producer()), part.partition);
-        let (previous_sequence, previous) = self.latest.insert(key, (sequence, batch))?;
+        let batches = self.latest.entry(Writer::Idempotent(part.producer())).or_default();
+        let (previous_sequence, previous) = batches.insert(part.partition, (sequence, batch))?;
         // Sequence numbers wrap around after `i32::MAX`. A producer whose state has expired may also restart at 0.
         match sequence.wrapping_sub(previous_sequence) & i32::MAX {
             _ if sequence == 0 => None,

@@ -22,7 +22,7 @@ use kafka::era::Release;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -83,9 +83,13 @@ pub(super) fn has_lost_anything(history: &History) -> bool {
 
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
-    let sent: BTreeSet<&(Arc<str>, TopicPartition)> =
-        transactions.with_offsets().flat_map(|transaction| transaction.offsets.keys()).collect();
-    for key in sent.into_iter().filter(|(group, _)| transactions.explains_offsets_of(group)) {
+    let mut sent: BTreeMap<&(Arc<str>, TopicPartition), Vec<(&Transaction, Offset)>> = BTreeMap::new();
+    for transaction in transactions.with_offsets() {
+        for (key, offset) in &transaction.offsets {
+            sent.entry(key).or_default().push((transaction, *offset));
+        }
+    }
+    for (key, own) in sent.into_iter().filter(|((group, _), _)| transactions.explains_offsets_of(group)) {
         let (name, partition) = key;
         let Some(offsets_partition) = led_offsets_partition(history, nodes, name) else { continue };
         let leader = offsets_partition.current_leader().map(|index| offsets_partition.replicas[index].node);
@@ -99,8 +103,6 @@ fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
         {
             continue;
         }
-        let own: Vec<(&Transaction, Offset)> =
-            transactions.with_offsets().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
         let stored = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
         let is_for_current_topic = |(of, _): &(&Transaction, Offset)| {
             of.end == End::Committed && !transactions.began_before_recreation(of, *partition)

@@ -488,10 +488,16 @@ fn a_commit_past_unfetched_offsets_is_reported_but_no_violation() {
     let log = wire.log.clone();
     wire.fetch(&log[1..2], 4, None);
     wire.commit_offset(2);
-    assert!(wire.checks.skipped_by_external_groups().is_empty());
+    let skipped = |wire: &Wire| -> Vec<_> {
+        wire.checks
+            .skipped_by_external_groups()
+            .iter()
+            .map(|one| (one.offsets.start, one.offsets.end))
+            .collect()
+    };
+    assert_eq!(skipped(&wire), [(0, 1)]);
     wire.commit_offset(100);
-    let skipped = wire.checks.skipped_by_external_groups();
-    assert_eq!((skipped.len(), skipped[0].offsets.clone(), wire.violated()), (1, 2..4, Vec::new()));
+    assert_eq!((skipped(&wire), wire.violated()), (vec![(0, 1), (2, 4)], Vec::new()));
 }
 
 #[test]

@@ -127,6 +127,8 @@ impl Store {
         let mut files =
             entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, _>>().map_err(cannot)?;
         files.retain(|file| file.extension().is_some_and(|extension| extension == EXTENSION));
+        // macOS stores a file's attributes in a hidden file with the same extension.
+        files.retain(|file| file.file_name().is_some_and(|name| !name.as_encoded_bytes().starts_with(b".")));
         files.sort();
         let (question, mut left_out) = (search.question(), 0);
         let mut roots = RootHashes::default();

@@ -10,6 +10,9 @@ const MOST_SHOWN: usize = 5;
 /// The most characters of an id that the text shows.
 const LONGEST_ID: usize = 40;
 
+const STARTED_AT_END: &str =
+    ", because the group started at the end of the partition, as with auto.offset.reset=latest";
+
 /// Returns the lines of a verdict. Control characters in the text of users are escaped.
 pub(super) fn lines(verdict: &Verdict) -> Vec<String> {
     let mut lines = lost_records(&verdict.records);
@@ -153,16 +156,17 @@ fn skipped(all: &Records) -> Vec<String> {
         return Vec::new();
     }
     let heading = format!(
-        "groups have committed past {} that no client fetched (a seek or an offset reset does that too):",
+        "groups have committed past {} that they never fetched (a seek or an offset reset does that too):",
         counted(all.skipped_count, "offset", "offsets")
     );
     let lines = all.skipped.iter().map(|one| {
         format!(
-            "group {group}: {topic}-{partition} {skipped_offsets}",
+            "group {group}: {topic}-{partition} {skipped_offsets}{cause}",
             group = one.group,
             topic = one.topic,
             partition = one.partition,
-            skipped_offsets = offset_range(one.first_offset, one.last_offset)
+            skipped_offsets = offset_range(one.first_offset, one.last_offset),
+            cause = if one.started_at_end { STARTED_AT_END } else { "" }
         )
     });
     [heading].into_iter().chain(shortened(lines, all.skipped.len())).collect()

@@ -20,8 +20,8 @@ pub(super) struct ExternalTransactions {
     /// The latest transaction of each producer, until its outcome is known.
     current: BTreeMap<ProducerIdAndEpoch, TransactionKey>,
     of_send: BTreeMap<SendId, TransactionKey>,
-    /// The transactions whose offsets no later transaction has replaced.
-    with_offsets: BTreeSet<TransactionKey>,
+    /// For each group and partition, the transactions with an offset that no later transaction has replaced.
+    with_offset: BTreeMap<(Arc<str>, TopicPartition), BTreeSet<TransactionKey>>,
     /// The producer ids that have been used in a transaction.
     producer_ids: BTreeSet<i64>,
     /// The groups whose committed offsets may come from something else than the known transactions.
@@ -107,8 +107,8 @@ impl Transactions {
     ) {
         let Some(observed) = self.external.all.get_mut(&key) else { return };
         observed.unconfirmed.insert(of.clone());
-        observed.transaction.offsets.insert(of, offset);
-        self.external.with_offsets.insert(key);
+        observed.transaction.offsets.insert(of.clone(), offset);
+        self.external.with_offset.entry(of).or_default().insert(key);
     }
 
     /// Stores that the group coordinator has accepted an offset of a TxnOffsetCommit request.
@@ -160,13 +160,16 @@ impl Transactions {
         (observed.transaction.end, observed.transaction.ended) = (end, Some(self.now));
         if end == End::Committed && !observed.transaction.offsets.is_empty() {
             let (later, all) = (observed.transaction.clone(), &mut external.all);
-            external.with_offsets.retain(|key| {
-                let Some(Observed { transaction: earlier, .. }) = all.get_mut(key) else { return false };
-                if earlier.is_before(&later) {
-                    earlier.offsets.retain(|of, _| !later.offsets.contains_key(of));
-                }
-                !earlier.offsets.is_empty()
-            });
+            for of in later.offsets.keys() {
+                external.with_offset.entry(of.clone()).or_default().retain(|key| {
+                    let Some(Observed { transaction: earlier, .. }) = all.get_mut(key) else { return false };
+                    let is_replaced = earlier.is_before(&later);
+                    if is_replaced {
+                        earlier.offsets.remove(of);
+                    }
+                    !is_replaced
+                });
+            }
         }
         Some(end)
     }
@@ -184,7 +187,8 @@ impl Transactions {
 
     /// Returns the transactions that may have set a group's committed offset, of simulated and external producers.
     pub(in crate::observers::checkers) fn with_offsets(&self) -> impl Iterator<Item = &Transaction> {
-        let external = self.external.with_offsets.iter().filter_map(|key| self.external.all.get(key));
+        let keys: BTreeSet<&TransactionKey> = self.external.with_offset.values().flatten().collect();
+        let external = keys.into_iter().filter_map(|key| self.external.all.get(key));
         self.all().chain(external.map(|observed| &observed.transaction))
     }
 
@@ -200,10 +204,10 @@ impl Transactions {
 
     /// Forgets the batches `gone`, and the transactions that have ended and have neither batches nor offsets left.
     pub(in crate::observers::checkers) fn forget_external(&mut self, gone: impl Iterator<Item = SendId>) {
-        let ExternalTransactions { all, current, of_send, with_offsets, .. } = &mut self.external;
+        let ExternalTransactions { all, current, of_send, with_offset, .. } = &mut self.external;
         gone.for_each(|send| _ = of_send.remove(&send));
         let needed: BTreeSet<&TransactionKey> =
-            of_send.values().chain(current.values()).chain(with_offsets.iter()).collect();
+            of_send.values().chain(current.values()).chain(with_offset.values().flatten()).collect();
         all.retain(|key, _| needed.contains(key));
     }
 }
