@@ -4,7 +4,8 @@
 //! 2. The active controller handles a write request against its in-memory state, including uncommitted changes. It
 //!    replays the resulting records immediately, appends them to the Raft log as one batch, and responds when they are
 //!    committed.
-//! 3. A controller that loses the leadership discards its uncommitted changes and fails the waiting requests.
+//! 3. A controller that loses the leadership discards its uncommitted changes and fails the waiting requests. It learns
+//!    of the loss when a new epoch begins, or earlier if an append fails because its Raft client has resigned.
 //!
 //! | file                    | contents                                                  |
 //! |-------------------------|-----------------------------------------------------------|
@@ -302,7 +303,10 @@ impl QuorumController {
         env.note(|| Note::Quorum(QuorumNote::BecameController { epoch }));
         if self.state.features.is_empty() {
             let min_isr = self.config.topic_defaults.min_insync_replicas;
-            self.write(bootstrap_records(self.era.release, &raft.config().features, min_isr), raft, env);
+            let records = bootstrap_records(self.era.release, &raft.config().features, min_isr);
+            if !self.write(records, raft, env) {
+                return;
+            }
         }
         self.tasks = Timers::default();
         if self.config.metadata_max_idle_interval > Micros::ZERO {
@@ -445,8 +449,7 @@ impl QuorumController {
                     elected
                 }
             };
-            self.write(records, raft, env);
-            if matches!(task, Task::ElectPreferred | Task::ElectUnclean) {
+            if self.write(records, raft, env) && matches!(task, Task::ElectPreferred | Task::ElectUnclean) {
                 self.schedule_elections(
                     self.has_imbalanced_partitions(),
                     self.has_leaderless_partitions(),
@@ -494,7 +497,8 @@ impl QuorumController {
     }
 
     /// Applies records to the controller's state and appends them to the Raft log. A large number of records is split
-    /// into several batches. Returns false if this node is no longer the Raft leader.
+    /// into several batches. If this node is no longer the Raft leader, makes the controller a standby and returns
+    /// false.
     fn write(&mut self, records: Vec<MetadataRecord>, raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
         assert!(self.active.is_some(), "only the active controller may write metadata records");
         records.chunks(MAX_RECORDS).all(|batch| self.write_batch(batch, raft, env))
@@ -505,9 +509,11 @@ impl QuorumController {
         // lowest version is safe for a new cluster's bootstrap records, whose encoding is the same at all versions.
         let version = self.state.metadata_version();
         let values = records.iter().map(|record| record.encode(version.record_version(record))).collect();
-        // The append fails if this node has lost the Raft leadership, but its controller has not yet resigned as active
-        // controller.
-        let Ok(last) = raft.append(values, env) else { return false };
+        // A Raft leader that resigns does not tell its controller, which gets a NotLeaderException here.
+        let Ok(last) = raft.append(values, env) else {
+            self.renounce(env);
+            return false;
+        };
         // Find out whether a partition has no leader, or a leader other than its preferred replica. Check only the
         // partitions that these records change: checking all partitions after every change would be slow in a large
         // cluster.

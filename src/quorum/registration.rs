@@ -9,6 +9,7 @@
 //! Left out: unregistering a controller (KIP-1312, 4.4).
 
 use super::QuorumController;
+use crate::error::KafkaError;
 use crate::ids::IncarnationId;
 use crate::messages::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse,
@@ -81,8 +82,8 @@ impl QuorumController {
         raft: &mut RaftClient,
         env: &mut Env<'_>,
     ) -> ControllerRegistrationResponse {
-        self.write(register_controller(request), raft, env);
-        ControllerRegistrationResponse { error: None }
+        let is_written = self.write(register_controller(request), raft, env);
+        ControllerRegistrationResponse { error: (!is_written).then_some(KafkaError::NotController) }
     }
 
     /// If another controller prevents the use of a feature level, returns the reason. Returns `None` if all other
