@@ -46,6 +46,8 @@ pub use control::zookeeper::{CarriedOut, Control};
 #[doc(hidden)]
 pub use crate::common::client_quota::ClientQuota;
 #[doc(hidden)]
+pub use crate::quota::ConnectionRate;
+#[doc(hidden)]
 pub use crate::quota::QuotaReplay;
 
 use crate::command::NodeCommand;

@@ -11,6 +11,7 @@ use crate::command::{OperatorError, refuse};
 use crate::config::ThreadConfig;
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
+use crate::quota::ConnectionRate;
 use std::collections::BTreeMap;
 
 impl DataPlane {
@@ -26,6 +27,14 @@ impl Broker {
     /// Returns the current settings of the broker's socket server and thread pools.
     pub fn threads(&self) -> &ThreadConfig {
         &self.data.threads
+    }
+
+    /// Returns a new measurement of the rate of connections, with this broker's quota window.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn connection_rate(&self) -> ConnectionRate {
+        ConnectionRate::new(self.data.config.quotas.client_window(), self.data.era.rules.rate_samples)
     }
 
     /// Checks whether this broker accepts changes to the dynamic settings of the broker `of`, or with `None`, to the

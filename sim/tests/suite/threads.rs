@@ -69,9 +69,13 @@ fn a_full_request_queue_delays_requests_but_refuses_none() {
 #[test]
 fn the_acceptor_keeps_to_the_connection_creation_rate() {
     for release in RELEASES {
-        let story =
-            told(release, 1, &json!({ "max.connection.creation.rate": 1 }), &one_record_each(&json!({})));
-        assert!((2000..2100).contains(&number_after(&story, "longest wait ")), "{story}");
+        // The rate is measured over at least `quota.window.num` - 1 seconds.
+        for samples in [11, 2] {
+            let settings = json!({ "max.connection.creation.rate": 1, "quota.window.num": samples });
+            let story = told(release, 1, &settings, &one_record_each(&json!({})));
+            assert_eq!(story.contains("DELAYS new connections"), samples == 2, "{story}");
+            assert!(samples != 2 || (1900..2100).contains(&number_after(&story, "longest wait ")), "{story}");
+        }
     }
 }
 

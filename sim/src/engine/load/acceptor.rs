@@ -6,13 +6,14 @@
 //!    `max.connection.creation.rate`, and closes a connection above `max.connections.per.ip`.
 //! 3. It assigns the connections to the network threads in turn, and waits if each has 20 connections to set up.
 //!
-//! Left out: a separate inter-broker listener, which Kafka exempts from `max.connections`; bursts above the creation
-//! rate; the unbounded queue of new connections before 2.2; closing an idle connection whose request is in a purgatory;
-//! closing connections when `max.connections` is lowered.
+//! Left out: a separate inter-broker listener, which Kafka exempts from `max.connections`; the unbounded queue of new
+//! connections before 2.2; closing an idle connection whose request is in a purgatory; closing connections when
+//! `max.connections` is lowered.
 
 use super::call::{Client, Peer};
 use super::pool::CONTROL_PLANE;
 use super::{Action, Server, Timer};
+use kafka::broker::ConnectionRate;
 use kafka::ids::ConnectionId;
 use kafka::node::Channel;
 use kafka::note::BrokerNote;
@@ -25,18 +26,45 @@ const NEW_CONNECTIONS: usize = 20;
 /// The time after which Linux first repeats a SYN.
 const SYN_RETRY: Micros = Micros(1_000_000);
 
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Acceptor {
     backlog: VecDeque<ConnectionId>,
     /// The number of data plane connections that are assigned to a network thread.
     pub open: u64,
     /// The number of times that the acceptor has moved on to the next network thread.
     turns: usize,
-    /// The time before which `max.connection.creation.rate` allows no further connection.
-    next_allowed: Time,
+    rate: ConnectionRate,
+    /// The last connection that was counted in `rate`, and the time until which the acceptor delays it.
+    counted: Option<(ConnectionId, Time)>,
     pub dropped: u64,
     /// The time of the next check for idle connections (`Timer::IdleCheck`), if one is scheduled.
     idle_check: Option<Time>,
+}
+
+impl Acceptor {
+    pub fn new(rate: ConnectionRate) -> Acceptor {
+        Acceptor {
+            backlog: VecDeque::new(),
+            open: 0,
+            turns: 0,
+            rate,
+            counted: None,
+            dropped: 0,
+            idle_check: None,
+        }
+    }
+
+    /// Returns the acceptor of the broker's next process.
+    pub fn restarted(&self) -> Acceptor {
+        Acceptor::new(self.rate.restarted())
+    }
+
+    /// Returns the time from which `max.connection.creation.rate` allows the first connection of the backlog. Counts
+    /// the connection on the first call for it.
+    fn allowed_at(&mut self, id: ConnectionId, limit: u32, now: Time) -> Time {
+        self.counted.take_if(|(counted, _)| *counted != id);
+        self.counted.get_or_insert_with(|| (id, now + self.rate.record(limit, now))).1
+    }
 }
 
 impl Server {
@@ -108,14 +136,12 @@ impl Server {
     /// Accepts connections from the backlog until it is empty or the acceptor must wait.
     pub(super) fn accept(&mut self) {
         while let Some(&id) = self.acceptor.backlog.front() {
-            let rate = u64::from(self.config.max_connection_creation_rate);
+            let allowed_at = self.acceptor.allowed_at(id, self.config.max_connection_creation_rate, self.now);
             if self.acceptor.open >= u64::from(self.config.max_connections) {
                 return self.report_limit("max.connections");
             }
-            if rate == 0 || self.acceptor.next_allowed > self.now {
-                if rate > 0 {
-                    self.timers.insert((self.acceptor.next_allowed, Timer::Accept));
-                }
+            if allowed_at > self.now {
+                self.timers.insert((allowed_at, Timer::Accept));
                 return self.report_limit("max.connection.creation.rate");
             }
             if self.exceeds_limit_per_ip(id) {
@@ -124,7 +150,6 @@ impl Server {
             }
             let Some(processor) = self.processor_with_room() else { return };
             self.acceptor.backlog.pop_front();
-            self.acceptor.next_allowed = self.now + Micros(1_000_000 / rate);
             self.assign(id, processor);
             self.set_up(id, processor);
         }

@@ -178,7 +178,8 @@ impl Server {
         for (segment, length) in disk.segments() {
             cache.load(segment, &(0..length), length);
         }
-        let server = Server::with_cache(spec, broker.threads(), broker.metadata_log().is_some(), cache, now);
+        let (is_kraft, acceptor) = (broker.metadata_log().is_some(), Acceptor::new(broker.connection_rate()));
+        let server = Server::with_cache(spec, broker.threads(), is_kraft, acceptor, cache, now);
         Server { is_serving: broker.is_serving(), recovered_bytes: broker.recovered_bytes(), ..server }
     }
 
@@ -186,6 +187,7 @@ impl Server {
         spec: MachineSpec,
         config: &ThreadConfig,
         is_kraft: bool,
+        acceptor: Acceptor,
         cache: PageCache,
         now: Time,
     ) -> Server {
@@ -204,7 +206,7 @@ impl Server {
             reports: Reports::default(),
             storage: Storage::new(cache),
             incoming: Incoming::default(),
-            acceptor: Acceptor::default(),
+            acceptor,
             peers: BTreeMap::new(),
             processors: Pool::new(config.network_threads, now),
             request_queue: RequestQueue::default(),
@@ -267,7 +269,8 @@ impl Server {
     pub fn reset(&mut self, now: Time) -> Vec<(Time, Inbound)> {
         let mut cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
         cache.forget_dirty(|since| since + EXPIRES_AFTER <= now);
-        let new = Server::with_cache(self.spec.clone(), &self.config, self.is_kraft, cache, now);
+        let acceptor = self.acceptor.restarted();
+        let new = Server::with_cache(self.spec.clone(), &self.config, self.is_kraft, acceptor, cache, now);
         let old = std::mem::replace(self, new);
         if old.follows_requests() {
             self.follow_requests();

@@ -16,7 +16,6 @@
 //! during that time therefore does not interrupt a recovery or a flush. Kafka's KRaft controller and ZooKeeper client
 //! keep running meanwhile; in the simulation they wait too.
 
-use super::acceptor::Acceptor;
 use super::call::{Outgoing, response_size};
 use super::resource::to_micros;
 use super::storage::DiskWork;
@@ -82,7 +81,7 @@ impl Server {
                 // Kafka closes its connections before it flushes and closes the logs.
                 let connections = std::mem::take(&mut self.peers).into_keys();
                 step.effects.extend(connections.map(|connection| Effect::HangUp { connection }));
-                self.acceptor = Acceptor::default();
+                self.acceptor = self.acceptor.restarted();
             }
         }
         let disk_nanos = disk.write.saturating_add(disk.read);
