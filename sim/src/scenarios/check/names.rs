@@ -17,6 +17,8 @@ use crate::scenarios::run::record_styles::is_generated_key;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{AcksWord, Step};
 use crate::scenarios::words::{Setting, Table};
+use kafka::group::OFFSETS_TOPIC;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A broker of the scenario.
@@ -119,6 +121,8 @@ pub struct Names {
     consumers: ClientSpec,
     /// The values of `num.partitions` and `default.replication.factor`, if `cluster.settings` has them.
     pub(in crate::scenarios) topic_defaults: (Option<i32>, Option<i16>),
+    /// The partition count and replication factor that `cluster.settings` has for each internal topic.
+    pub(in crate::scenarios) internal_defaults: BTreeMap<&'static str, (Option<i32>, Option<i16>)>,
     /// Whether any run of the scenario uses KRaft. Error messages suggest controller names only in that case.
     pub(in crate::scenarios) has_quorum: bool,
     /// Whether real clients can connect, so that any group id and any `transactional.id` can come into use.
@@ -158,7 +162,16 @@ impl Names {
         // Ignore an invalid value of `num.partitions` or `default.replication.factor` here. The error is reported
         // later, when all settings are validated.
         let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
+        let internal = [(OFFSETS_TOPIC, "offsets.topic"), (TRANSACTION_STATE_TOPIC, "transaction.state.log")];
+        let internal_defaults = internal.map(|(topic, prefix)| {
+            let partitions =
+                setting(&format!("{prefix}.num.partitions")).and_then(|value| value.parse().ok());
+            let factor =
+                setting(&format!("{prefix}.replication.factor")).and_then(|value| value.parse().ok());
+            (topic, (partitions, factor))
+        });
         let mut names = Names {
+            internal_defaults: internal_defaults.into(),
             consumers: scenario.cluster.consumers.clone(),
             controllers: scenario.cluster.controller_names(),
             topic_defaults: (
@@ -186,7 +199,7 @@ impl Names {
             names.clients.push(Client { name: name.clone(), kind, spec });
         }
         for (topic, spec) in &scenario.cluster.topics.0 {
-            let partitions = names.with_defaults(spec).partition_count();
+            let partitions = names.declared_topic(topic, spec).partition_count();
             names.topics.insert(topic.clone(), partitions);
         }
         scenario.cluster.name_machines(&mut names)?;
@@ -206,6 +219,19 @@ impl Names {
             spec.replication_factor = spec.replication_factor.or(self.topic_defaults.1);
         }
         spec
+    }
+
+    /// Returns a topic of `cluster.topics` with its defaults. An internal topic takes them from the broker settings for
+    /// it. Without those it has three replicas, as in Kafka, but never more than there are brokers.
+    pub(crate) fn declared_topic(&self, name: &str, spec: &TopicSpec) -> TopicSpec {
+        let mut spec = spec.clone();
+        if let Some((partitions, factor)) =
+            self.internal_defaults.get(name).filter(|_| spec.assignment.is_none())
+        {
+            spec.partitions = spec.partitions.or(*partitions);
+            spec.replication_factor.get_or_insert(factor.unwrap_or(3).min(self.brokers.len() as i16));
+        }
+        self.with_defaults(&spec)
     }
 
     /// Collects the names of the clients, topics and records that these scenario steps define.

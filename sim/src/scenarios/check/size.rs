@@ -63,7 +63,7 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     let mut size = Size::default();
     internal_topics(scenario, names, &mut size, &cluster)?;
     for (topic, spec) in &scenario.cluster.topics.0 {
-        size.topic(&names.with_defaults(spec), &cluster.key("topics").key(topic))?;
+        size.topic(&names.declared_topic(topic, spec), &cluster.key("topics").key(topic))?;
     }
     size.steps(&scenario.steps, names, &Path::default().key("steps"))
 }

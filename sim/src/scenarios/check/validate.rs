@@ -213,9 +213,11 @@ fn validate_for(
 
 /// Updates `names` for a scenario that `--set` has changed, and validates its topics and its steps again.
 fn check_changed(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
-    let Names { racks, with_machine, topic_defaults, topics, .. } = Names::declared_in(changed)?;
+    let Names { racks, with_machine, topic_defaults, internal_defaults, topics, .. } =
+        Names::declared_in(changed)?;
     (names.racks, names.with_machine) = (racks, with_machine);
-    let has_other_topics = topic_defaults != names.topic_defaults;
+    let has_other_topics = topic_defaults != names.topic_defaults || topics != names.topics;
+    names.internal_defaults = internal_defaults;
     (names.topic_defaults, names.topics) = (topic_defaults, topics);
     if has_other_topics {
         cluster(changed, names)?;

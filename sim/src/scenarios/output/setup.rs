@@ -37,7 +37,7 @@ pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     cluster.extend(settings(&scenario.cluster.settings));
     cluster.retain(|item| !INTERNAL_TOPIC_SETTINGS.iter().any(|prefix| item.starts_with(*prefix)));
     let topics = scenario.cluster.topics.0.iter().filter(|(name, _)| !is_internal(name));
-    let topics = topics.map(|(name, spec)| (name.clone(), topic_items(&names.with_defaults(spec))));
+    let topics = topics.map(|(name, spec)| (name.clone(), topic_items(&names.declared_topic(name, spec))));
     let mut parts = vec![cluster.join(", ")];
     parts.extend(format_entries(topics.collect(), "topic"));
     parts.extend(format_clients(&names.clients, ClientKind::Producer, "producer"));

@@ -5,7 +5,7 @@
 //! 3. Wait until every partition has its preferred leader and a full ISR, and every other replica is a follower.
 //! 4. Wait one more second for messages in flight, then until the next multiple of 5 s, when the first step runs.
 
-use super::{Runner, Stop, Unmet};
+use super::{Runner, Stop, Unmet, internal_topics};
 use crate::engine::kernel::changes::LooksAt;
 use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::observe::ClusterView;
@@ -58,11 +58,12 @@ impl Runner<'_> {
         })?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
             let path = cluster.key("topics").key(topic);
-            self.operate(create_topic(topic, &ready.names.with_defaults(spec)), &path)?;
+            let (spec, _) = internal_topics::declared(ready, self.era, topic, spec);
+            self.operate(create_topic(topic, &spec), &path)?;
         }
         let mut partitions = self.make_internal_topics(&cluster)?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
-            let count = ready.names.with_defaults(spec).partition_count();
+            let count = ready.names.declared_topic(topic, spec).partition_count();
             partitions.extend((0..count).map(|number| TopicPartition::new(topic, number)));
         }
         // Startup checks many times whether all partitions are ready, so the check must be cheap. Each check begins

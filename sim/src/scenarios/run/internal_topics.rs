@@ -11,6 +11,10 @@
 //!
 //! Before 0.11, Kafka itself lowers the replication factor of `__consumer_offsets` to the number of live brokers. For
 //! those releases, the simulator does the same in both cases, without a message.
+//!
+//! A scenario may declare one of these topics, usually to place its replicas. The topic then has the settings that a
+//! broker would give it, except those that the declaration overrides. The default of `transaction.state.log.min.isr` is
+//! lowered to the declared number of replicas, with a message.
 
 use super::boot::create_topic;
 use super::{Runner, Stop};
@@ -93,6 +97,56 @@ pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTo
     topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
 }
 
+/// Returns the era of the scenario's first broker, its settings as the scenario gives them, and its configuration.
+fn first_broker(ready: &ValidScenario, era: &Era) -> (Era, Vec<(String, String)>, BrokerConfig) {
+    let (scenario, broker) = (ready.scenario(), &ready.names.brokers[0]);
+    let era = eras::of_node(scenario, era, &broker.name);
+    let settings = of_broker(scenario, &era, &broker.name);
+    let config = BrokerConfig::new(&era, BrokerId(broker.id), &settings)
+        .expect("validation has checked the broker settings");
+    (era, settings, config)
+}
+
+/// Returns whether the declaration of a topic has this setting. Both names of the segment size count as one setting.
+fn overrides(spec: &TopicSpec, setting: &str) -> bool {
+    let plain = |name| str::trim_start_matches(name, "internal.");
+    spec.settings.0.iter().any(|(name, _)| plain(name) == plain(setting))
+}
+
+/// Returns the complete definition of a topic in `cluster.topics`, and a message if its minimum ISR was lowered.
+pub(super) fn declared(
+    ready: &ValidScenario,
+    era: &Era,
+    name: &str,
+    spec: &TopicSpec,
+) -> (TopicSpec, Option<String>) {
+    let mut spec = ready.names.declared_topic(name, spec);
+    if ![OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC].contains(&name) {
+        return (spec, None);
+    }
+    let (_, given, mut config) = first_broker(ready, era);
+    let replicas = match &spec.assignment {
+        Some(assignment) => assignment[0].len() as i16,
+        None => spec.replication_factor.unwrap_or(1),
+    };
+    let is_default = !overrides(&spec, "min.insync.replicas")
+        && given.iter().all(|(name, _)| name != TRANSACTIONS_MIN_ISR);
+    let (min_isr, mut note) = (&mut config.transactions.log_min_isr, None);
+    if name == TRANSACTION_STATE_TOPIC && is_default && *min_isr > replicas as u32 {
+        note =
+            Some(lowered(TRANSACTIONS_MIN_ISR, (*min_isr).into(), replicas, &format!("replicas of {name}")));
+        *min_isr = replicas as u32;
+    }
+    let of_kafka =
+        if name == OFFSETS_TOPIC { of_groups(&config, replicas) } else { of_transactions(&config, replicas) };
+    for (setting, value) in of_kafka.settings {
+        if !overrides(&spec, &setting) {
+            spec.settings.0.push((setting, Setting(value)));
+        }
+    }
+    (spec, note)
+}
+
 /// The internal topics that are created before a scenario's first step, and the messages that tell the user how they
 /// were created.
 #[derive(Default)]
@@ -112,11 +166,7 @@ impl Setup {
         if !for_groups && !for_transactions {
             return setup;
         }
-        let broker = &names.brokers[0];
-        let era = eras::of_node(scenario, era, &broker.name);
-        let settings = of_broker(scenario, &era, &broker.name);
-        let mut config = BrokerConfig::new(&era, BrokerId(broker.id), &settings)
-            .expect("validation has checked the broker settings");
+        let (era, settings, mut config) = first_broker(ready, era);
         let is_given = |setting: &str| settings.iter().any(|(name, _)| name == setting);
         let brokers = names.brokers.len() as i16;
         let own = &mut config.transactions;
@@ -125,7 +175,7 @@ impl Setup {
             && !is_given(TRANSACTIONS_MIN_ISR)
             && own.log_min_isr > brokers as u32
         {
-            setup.notes.push(lowered(TRANSACTIONS_MIN_ISR, own.log_min_isr.into(), brokers));
+            setup.notes.push(lowered(TRANSACTIONS_MIN_ISR, own.log_min_isr.into(), brokers, "brokers"));
             own.log_min_isr = brokers as u32;
         }
         let (offsets, transactions) = (config.offsets_topic_replication_factor, own.log_replication_factor);
@@ -145,7 +195,7 @@ impl Setup {
                     ));
                     continue;
                 }
-                setup.notes.push(lowered(setting, wanted.into(), brokers));
+                setup.notes.push(lowered(setting, wanted.into(), brokers, "brokers"));
             }
             setup.topics.push(topic);
         }
@@ -153,9 +203,9 @@ impl Setup {
     }
 }
 
-fn lowered(setting: &str, default: i64, brokers: i16) -> String {
+fn lowered(setting: &str, default: i64, count: i16, counted: &str) -> String {
     format!(
-        "the simulator lowers {setting} from its default of {default} to {brokers}, the number of brokers. \
+        "the simulator lowers {setting} from its default of {default} to {count}, the number of {counted}. \
          Real Kafka does not. To get Kafka's behaviour, set it in the scenario"
     )
 }
@@ -181,12 +231,21 @@ pub(in crate::scenarios) fn notes(ready: &ValidScenario, era: &Era) -> Vec<Strin
                 "the brokers have different {prefix}* settings, so the topic {topic} is created \
                      with the settings of the first broker, {name}"
             ));
-        } else if let (Some((name, _)), Some(_)) = (first.first(), scenario.cluster.topics.get(topic)) {
-            notes.push(format!(
-                "the broker setting {name} has no effect on {topic}, because the scenario file \
-                     defines that topic in `cluster.topics`"
-            ));
         }
+        let Some(spec) = scenario.cluster.topics.get(topic) else { continue };
+        notes.extend(declared(ready, era, topic, spec).1);
+        let is_overridden = |name: &&String| match &name[prefix.len()..] {
+            "num.partitions" => spec.assignment.is_some() || spec.partitions.is_some(),
+            "replication.factor" => spec.assignment.is_some() || spec.replication_factor.is_some(),
+            "min.isr" => overrides(spec, "min.insync.replicas"),
+            "segment.bytes" => overrides(spec, "segment.bytes"),
+            _ => false,
+        };
+        notes.extend(first.iter().map(|(name, _)| name).filter(is_overridden).map(|name| {
+            format!(
+                "the broker setting {name} has no effect on {topic}, because `cluster.topics` overrides it"
+            )
+        }));
     }
     notes
 }

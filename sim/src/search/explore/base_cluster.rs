@@ -105,8 +105,8 @@ impl Own {
             .filter(|own| !own.steps.is_empty() || !own.left_out.is_empty());
         let mut own =
             Own { file: file.to_owned(), cluster: validated.scenario().cluster.clone(), applications };
-        for (_, spec) in &mut own.cluster.topics.0 {
-            *spec = validated.names.with_defaults(spec);
+        for (name, spec) in &mut own.cluster.topics.0 {
+            *spec = validated.names.declared_topic(name, spec);
         }
         let names: Vec<&str> = own.cluster.brokers.0.names().collect();
         let expected: Vec<String> = (0..names.len() as u32).map(broker).collect();
