@@ -22,6 +22,7 @@ pub mod layout;
 pub mod lines;
 mod load_lines;
 mod log_lines;
+pub(crate) mod majority;
 pub mod message_lines;
 pub mod names;
 mod news;

@@ -3,15 +3,18 @@
 //! A dead broker is detected only when its session expires, up to 18 s later, and nothing changes until then. The
 //! cluster is therefore not quiet while:
 //!
-//! 1. ZooKeeper still has the session of a broker that is down, paused or disconnected from it;
-//! 2. a leader's ISR contains a follower that has stopped fetching and will be removed;
-//! 3. a group has a member whose consumer is gone, or is rebalancing.
+//! 1. a majority of the KRaft controllers has yet to elect an active controller;
+//! 2. ZooKeeper or the active KRaft controller still has the session of a broker that is down, paused or disconnected
+//!    from it;
+//! 3. a leader's ISR contains a follower that has stopped fetching and will be removed;
+//! 4. a group has a member whose consumer is gone, or is rebalancing.
 //!
 //! Offset commits do not count as changes, because groups commit all the time.
 
 use super::watch::Watch;
 use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::changes::LooksAt;
+use crate::observers::trace::majority::{QuorumState, is_cut};
 use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role as ReplicaRole;
@@ -73,18 +76,31 @@ impl Watch<'_> {
     /// Describes a change that the cluster is still due to make, such as expiring the session of a dead broker. While
     /// there is one, the cluster does not count as idle for the scenario condition `quiet`.
     fn due(&self) -> Option<String> {
-        self.missing_broker().or_else(|| self.silent_follower()).or_else(|| self.missing_member())
+        let (keeper, remark) = match QuorumState::of(&self.world.nodes, &self.world.kernel.network) {
+            None => (Some(NodeId::ZOOKEEPER), String::new()),
+            Some(QuorumState::Working(controller)) => (Some(controller), String::new()),
+            Some(QuorumState::Electing) => {
+                return Some(
+                    "a majority of the controllers has yet to elect an active controller".to_owned(),
+                );
+            }
+            Some(QuorumState::NoMajority(why)) => {
+                (None, format!("; the metadata quorum has no majority: {why}"))
+            }
+        };
+        let missing_broker = self.missing_broker(keeper).map(|broker| broker + &remark);
+        missing_broker.or_else(|| self.silent_follower()).or_else(|| self.missing_member())
     }
 
-    /// Describes a broker that has failed but is still registered, if any.
-    fn missing_broker(&self) -> Option<String> {
-        let (nodes, links) = (&self.world.nodes, &self.world.kernel.network.links);
+    /// Describes a broker that has failed but is still registered, if any. `keeper` is the node that expires the
+    /// sessions of brokers.
+    fn missing_broker(&self, keeper: Option<NodeId>) -> Option<String> {
+        let (nodes, network) = (&self.world.nodes, &self.world.kernel.network);
         nodes.broker_nodes().find_map(|(broker, node)| {
-            let zookeeper = NodeId::ZOOKEEPER;
             let status = match nodes.slot(node).status {
                 Status::Down => "down",
                 Status::Paused => "paused",
-                Status::Up if links.is_cut(node, zookeeper) || links.is_cut(zookeeper, node) => "cut off",
+                Status::Up if keeper.is_some_and(|keeper| is_cut(network, node, keeper)) => "cut off",
                 Status::Up => return None,
             };
             let name = nodes.name(node);

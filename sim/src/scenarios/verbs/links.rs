@@ -227,10 +227,15 @@ impl Verb<Cut> for verb::Cut {
 }
 
 /// Returns whether two lists of nodes from scenario steps might have a node in common. A role such as `leader of
-/// orders-0` is assumed to match any node, because its node is not known until the run.
+/// orders-0` is assumed to match any node, because its node is not known until the run. With KRaft, `zookeeper` stands
+/// for all controllers.
 fn may_overlap(one: &Many<Role>, other: &Many<Role>) -> bool {
     let is_role = |role: &Role| !matches!(role, Role::Node(_));
-    one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))
+    let includes = |all: &Role, part: &Role| matches!((all, part), (Role::Node(all), Role::Node(part)) if all == "zookeeper" && part.starts_with("controller-"));
+    let may_match = |one: &Role, other: &Role| {
+        is_role(other) || one == other || includes(one, other) || includes(other, one)
+    };
+    one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| may_match(one, other)))
 }
 
 impl Verb<Link> for verb::Heal {
