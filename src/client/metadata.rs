@@ -99,6 +99,8 @@ pub struct Metadata {
     requested: bool,
     /// Whether a topic has been added since the last Metadata request.
     new_topics: bool,
+    /// Whether a Metadata request for an added topic is in flight.
+    asks_for_new_topics: bool,
     /// The end of the metadata back-off. The client requests metadata before this time only if it needs a new topic.
     not_before: Time,
     /// The time at which the metadata reaches `metadata.max.age.ms`.
@@ -133,6 +135,7 @@ impl Metadata {
             partitions: PartitionMap::default(),
             requested: false,
             new_topics: false,
+            asks_for_new_topics: false,
             not_before: Time::ZERO,
             expires_at: Time::NEVER,
             failures: 0,
@@ -264,6 +267,11 @@ impl Metadata {
     /// Whether a metadata update has been requested and has not completed yet.
     pub fn is_awaited(&self) -> bool {
         self.requested || self.new_topics
+    }
+
+    /// Whether `ensureFreshMetadata` would block: an update that the client has requested is due or in flight.
+    pub(crate) fn is_outdated(&self) -> bool {
+        (self.is_awaited() || self.asks_for_new_topics) && self.due_at() != Time::NEVER
     }
 
     /// Whether the back-off since the last Metadata response has passed (`timeToAllowUpdate`).
@@ -403,7 +411,7 @@ impl Metadata {
 
     /// Builds the next Metadata request.
     pub fn request(&mut self) -> MetadataRequest {
-        self.new_topics = false;
+        self.asks_for_new_topics = std::mem::take(&mut self.new_topics);
         let named = || self.topics.keys().copied().collect();
         MetadataRequest { topics: self.pattern.is_none().then(named) }
     }
@@ -428,7 +436,7 @@ impl Metadata {
         self.failures = 0;
         self.not_before = env.now + self.back_off.wait(0, env.entropy);
         self.expires_at = env.now + self.max_age - std::mem::take(&mut self.ahead);
-        self.requested = false;
+        (self.requested, self.asks_for_new_topics) = (false, false);
         self.new_topics = self.overtaken.asks_again(self.new_topics);
         self.racks.clear();
         self.version += 1;

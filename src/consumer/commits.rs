@@ -192,6 +192,7 @@ impl Consumer {
     ) {
         let rule = self.era.rules.failed_commit;
         let tries_again = self.era.rules.missing_topic_commit.tries_again();
+        let blocks_before_join = self.era.rules.commit_before_joining.is_synchronous();
         let member = self.member_mut();
         let refusal = match error {
             None => return self.end_commit(sent, Ok(()), env),
@@ -216,6 +217,15 @@ impl Consumer {
                 let has_left = generation != sent.generation;
                 let has_moved_on = has_left && member.membership.phase() == Phase::Rejoining;
                 Refusal::NotAMember { has_moved_on }
+            }
+            Some(KafkaError::FencedInstanceId) => {
+                let is_async = match sent.commit {
+                    Commit::Auto | Commit::Async => true,
+                    Commit::BeforeJoin => !blocks_before_join,
+                    Commit::Sync | Commit::Close => false,
+                };
+                let thrown = member.membership.on_fenced_commit(sent.generation, is_async);
+                return self.end_commit(sent, Err(thrown), env);
             }
             Some(error) => return self.end_commit(sent, Err(CommitError::Kafka(error)), env),
         };

@@ -56,6 +56,8 @@ pub struct Member {
     pub(super) commit_until: Time,
     /// The deadline of the commit that precedes a rejoin.
     pub(super) before_join_until: Time,
+    /// The time of the next exception, if every `poll` throws because an asynchronous commit was fenced.
+    pub(super) throws_again_at: Time,
     /// The fetched records that `poll` has not returned to the application yet.
     pub(super) held: VecDeque<Held>,
     outbox: VecDeque<(Request, RequestPurpose)>,
@@ -207,6 +209,7 @@ impl Member {
             commit_again_at: None,
             commit_until: Time::NEVER,
             before_join_until: Time::NEVER,
+            throws_again_at: Time::ZERO,
             held: VecDeque::new(),
             outbox: VecDeque::new(),
             calls: Vec::new(),

@@ -13,11 +13,13 @@
 //! 2. The member joins the group with JoinGroup and gets its assignment with SyncGroup (`join`).
 //! 3. The group leader computes the assignment, and every member applies its share (`assignment`).
 //! 4. A background thread sends heartbeats, and leaves the group if the application stops polling (`heartbeat`).
+//! 5. A static member that another process has replaced is fenced, and `poll` throws (`fencing`).
 //!
 //! Left out: exceptions from the application's rebalance listener, ignoring a heartbeat response from an older
 //! generation (KAFKA-9823), and races between the two threads (KAFKA-8104, KAFKA-9140).
 
 mod assignment;
+mod fencing;
 mod heartbeat;
 mod join;
 
@@ -30,6 +32,8 @@ use crate::messages::find_coordinator::FindCoordinatorRequest;
 use crate::messages::{ApiKey, Request};
 use crate::rules::failed_commit::Then;
 use crate::time::{Micros, Time};
+pub(super) use fencing::FencedPolls;
+use fencing::Fencing;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -136,6 +140,7 @@ pub struct Membership {
     /// Whether the topic metadata has changed since the last assignment was computed.
     topics_differ: bool,
     events: Vec<RebalanceEvent>,
+    fencing: Fencing,
     /// The times of the first and the latest JoinGroup request of the rebalance that is in progress.
     join_requests: Option<(Time, Time)>,
     last_rebalance: Option<(i32, (Time, Time))>,
@@ -173,6 +178,7 @@ impl Membership {
             assignment_snapshot: None,
             topics_differ: false,
             events: Vec::new(),
+            fencing: Fencing::default(),
             join_requests: None,
             last_rebalance: None,
         }

@@ -22,13 +22,14 @@
 use super::Consumer;
 use super::application::{Commits, Doing, POLL_TIMEOUT};
 use super::member::{BeforeJoin, Commit, Held};
-use super::membership::Phase;
+use super::membership::{FencedPolls, Phase, RebalanceEvent};
 use super::record_offsets::record_ranges;
 use super::subscription_state::{FetchState, Position};
 use super::work::RecordRange;
 use crate::command::Delivery;
 use crate::command::StartAt;
 use crate::common::AfterException;
+use crate::error::KafkaError;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
@@ -120,8 +121,14 @@ impl Consumer {
             env.note(|| Note::Client(ClientNote::Polls));
             self.pause_busy_partitions();
         }
+        if let Some(polls) = self.member_mut().membership.take_fenced_poll() {
+            return self.throw_fenced(polls, env);
+        }
         self.handle_join_responses(env);
         self.apply_rebalance_events(env);
+        if self.member_mut().application.has_ended() {
+            return None;
+        }
         let mut again = until;
         let waits_for_commit = self.poll_coordinator(env);
         let rule = self.era.rules.poll_while_joining;
@@ -175,6 +182,28 @@ impl Consumer {
             return None;
         }
         Some(again)
+    }
+
+    /// Throws FencedInstanceIdException from `poll`. The result is that of [`Self::poll_once`].
+    #[cold]
+    fn throw_fenced(&mut self, polls: FencedPolls, env: &mut Env<'_>) -> Option<Time> {
+        let retry_at = env.now + POLL_TIMEOUT;
+        let member = self.member_mut();
+        // If every call throws, a real application spins. The simulated one calls `poll` once per `POLL_TIMEOUT`.
+        if polls == FencedPolls::Always {
+            if env.now < member.throws_again_at {
+                return Some(member.throws_again_at);
+            }
+            member.throws_again_at = retry_at;
+        }
+        match member.application.survives_exceptions() {
+            true => member.application.poll(env.now),
+            false => member.application.doing = Doing::Nothing,
+        }
+        env.push(Effect::Deliver(Delivery::Rebalanced(RebalanceEvent::Refused(
+            KafkaError::FencedInstanceId,
+        ))));
+        None
     }
 
     /// Runs the consumer's side of the group protocol (`ConsumerCoordinator.poll`). A member may have to commit its

@@ -353,6 +353,7 @@ impl PartitionLog {
             return Ok(());
         }
         self.active.finish_time_index(disk)?;
+        self.recreate_index_files(disk)?;
         let next = Segment::create(&self.directory, base, now, disk)?;
         Arc::make_mut(&mut self.closed).push(self.active);
         self.active = next;

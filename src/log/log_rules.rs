@@ -146,6 +146,9 @@ const INDEXES_EACH_BATCH: &[(Release, Release)] =
 /// In later releases the entry points to the last offset of that record's batch.
 const INDEXES_EXACT_RECORD: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 8, 0))];
 
+/// The Kafka releases that load the indexes of a segment on first use, and not at start-up (KAFKA-7283).
+const LOADS_INDEXES_LAZILY: &[(Release, Release)] = &[(Release::new(2, 3, 0), Release::NEXT)];
+
 /// The settings that make retention and compaction behave as they do in a particular Kafka release. They also cover
 /// which index entries the log cleaner and the leader write.
 #[derive(Copy, Clone, Debug)]
@@ -162,6 +165,7 @@ pub(super) struct LifecycleRules {
     pub marker_key: MarkerKey,
     pub indexes_each_batch: bool,
     pub indexes_exact_record: bool,
+    pub loads_indexes_lazily: bool,
 }
 
 impl LifecycleRules {
@@ -179,6 +183,7 @@ impl LifecycleRules {
             marker_key: era.rules.marker_key,
             indexes_each_batch: era.release.is_in(INDEXES_EACH_BATCH),
             indexes_exact_record: era.release.is_in(INDEXES_EXACT_RECORD),
+            loads_indexes_lazily: era.release.is_in(LOADS_INDEXES_LAZILY),
         }
     }
 }

@@ -36,6 +36,7 @@ pub mod log_manager;
 mod log_rules;
 pub mod message_set;
 pub mod meta_properties;
+mod missing_files;
 mod open_transactions;
 pub mod partition_log;
 pub mod partition_metadata;
@@ -50,6 +51,7 @@ pub mod truncate;
 mod validation;
 pub mod varint;
 
+pub(crate) use cleaner::READ_BUFFER as CLEANER_BUFFER;
 pub use cleaner::{Cleanable, CleanerStep, Removal, RemovedRecord};
 pub use client_records::ClientRecords;
 pub(crate) use future::CopyError;

@@ -181,6 +181,7 @@ impl PartitionLog {
         let (mut log, report) = opening.finish(partition, rules, known, now, disk)?;
         log.topic_id = topic_id;
         log.lifecycle.recovered_bytes = recovered_bytes;
+        log.lifecycle.first_loaded = report.from.or(Some(log.active.base));
         log.lifecycle.interrupted = interrupted.map(Box::new);
         log.producers = ProducerStates::with_snapshots(snapshots);
         if has_producers {

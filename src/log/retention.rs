@@ -139,6 +139,7 @@ impl PartitionLog {
             if count > self.closed.len() {
                 self.roll(self.end, None, now, disk)?;
             }
+            self.require_files(&self.closed[..count], "", disk)?;
             for segment in Arc::make_mut(&mut self.closed).drain(..count).collect::<Vec<_>>() {
                 self.mark_deleted(&segment, now, disk)?;
             }

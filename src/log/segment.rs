@@ -143,7 +143,7 @@ fn all_paths(directory: &str, base: Offset) -> impl Iterator<Item = String> {
 }
 
 /// Renames the files of a segment by replacing the extra suffix `from`, such as `.cleaned`, with `to`. An empty suffix
-/// stands for the regular file names.
+/// stands for the regular file names. Skips missing files: see [`super::missing_files`].
 pub(super) fn change_suffix(
     directory: &str,
     base: Offset,

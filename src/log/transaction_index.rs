@@ -16,7 +16,7 @@
 use super::open_transactions::Ended;
 use super::partition_log::{LogError, PartitionLog};
 use super::segment;
-use crate::disk::{Disk, DiskError, Extent};
+use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::Offset;
 use crate::messages::fetch::AbortedTransaction;
 use bytes::Bytes;
@@ -87,6 +87,19 @@ pub(super) fn write_flushed(
         disk.close(file);
     }
     Ok(())
+}
+
+/// Opens the `.txnindex` file of a segment. Returns `None` if the file was deleted from outside, which Kafka does not
+/// notice because it keeps the file open.
+fn open_unless_deleted(
+    directory: &str,
+    base: Offset,
+    disk: &mut dyn Disk,
+) -> Result<Option<FileId>, DiskError> {
+    match disk.open(&segment::path(directory, base, SUFFIX), false) {
+        Err(DiskError::NotFound) => Ok(None),
+        opened => opened.map(Some),
+    }
 }
 
 /// The aborted transactions of a log. Allocated on first use, because most logs have none.
@@ -205,7 +218,7 @@ impl TransactionIndex {
         };
         aborts.entries.truncate(left);
         let here = left - aborts.entries.partition_point(|entry| entry.marker < base);
-        let file = disk.open(&segment::path(directory, base, SUFFIX), false)?;
+        let Some(file) = open_unless_deleted(directory, base, disk)? else { return Ok(()) };
         disk.truncate(file, (here * ENTRY) as u64)?;
         disk.close(file);
         Ok(())
@@ -236,8 +249,9 @@ impl TransactionIndex {
 
     /// Flushes the `.txnindex` file of the segment at `base`, if it has one.
     pub fn flush(&self, directory: &str, base: Offset, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        if self.0.as_ref().is_some_and(|aborts| aborts.files.binary_search(&base).is_ok()) {
-            let file = disk.open(&segment::path(directory, base, SUFFIX), false)?;
+        if self.0.as_ref().is_some_and(|aborts| aborts.files.binary_search(&base).is_ok())
+            && let Some(file) = open_unless_deleted(directory, base, disk)?
+        {
             disk.flush(file)?;
             disk.close(file);
         }

@@ -63,6 +63,7 @@ impl PartitionLog {
         // compacted log, that segment may have no batch to remove: the first batch at or after `offset` can be in a
         // later segment.
         let numbers = self.batches_in(self.segment_of(offset).0);
+        self.require_files(self.segments().filter(|segment| segment.base > offset), "", disk)?;
         while self.active.base > offset {
             self.active.delete(&self.directory, disk)?;
             let before = Arc::make_mut(&mut self.closed).pop();
@@ -75,6 +76,7 @@ impl PartitionLog {
         let left = &self.batches.infos()[numbers.start..first.min(numbers.end)];
         self.active.truncate(offset, position, left, self.last_flush, disk)?;
         self.batches.truncate(first);
+        self.recreate_index_files(disk)?;
         self.lower_cleaner_checkpoint();
         self.end = offset;
         self.start = self.start.min(offset);
@@ -170,6 +172,7 @@ impl PartitionLog {
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
         self.abort_cleaning(disk)?;
+        self.require_files(self.segments(), "", disk)?;
         for segment in self.segments() {
             segment.delete(&self.directory, disk)?;
         }
@@ -209,6 +212,7 @@ impl PartitionLog {
     pub fn delete_old_segments(&mut self, disk: &mut dyn Disk) -> Result<usize, LogError> {
         self.abort_cleaning(disk)?;
         let count = self.old_segments();
+        self.require_files(&self.closed[..count], "", disk)?;
         for segment in self.closed.iter().take(count) {
             segment.delete(&self.directory, disk)?;
         }

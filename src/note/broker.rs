@@ -65,6 +65,11 @@ notes! {
             /// Whether the disk is full (ENOSPC). Otherwise the operation failed with an I/O error.
             is_full: bool,
         },
+        /// A disk operation failed, because a file or directory in a log directory has vanished.
+        FileMissing {
+            /// The path of the log directory.
+            directory: Arc<str>,
+        },
         /// The broker took a failed log directory offline, and continues with its other directories.
         DirectoryOffline {
             /// The path of the log directory.
@@ -208,7 +213,7 @@ notes! {
             /// The request queue time, local time, remote time, response queue time and response send time.
             parts: Vec<Micros>,
         },
-        /// A log cleaner thread died, because it could not decode a batch.
+        /// A log cleaner thread died, because it could not read a batch.
         CleanerThreadDied {
             /// The partition that the thread was compacting.
             partition: TopicPartition,

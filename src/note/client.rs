@@ -213,6 +213,12 @@ notes! {
             /// The consumer's `max.poll.interval.ms`.
             interval: Micros,
         },
+        /// The coordinator has rejected a static member's heartbeat with FENCED_INSTANCE_ID, which ends its heartbeat
+        /// thread.
+        InstanceFenced {
+            /// Whether the member keeps its generation. This depends on the Kafka release.
+            decided: Decided,
+        },
         /// A consumer's fetch failed, because the broker returned an error or the consumer cannot read a fetched batch.
         /// If the broker repeats the same error, this event is reported only the first time.
         FetchRefused {
@@ -230,9 +236,9 @@ impl ClientNote {
     /// Returns the release-specific Kafka behaviour that caused this client event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
-            ClientNote::ProducerIdGivenUp { decided } | ClientNote::NumbersFromZero { decided, .. } => {
-                Some(*decided)
-            }
+            ClientNote::ProducerIdGivenUp { decided }
+            | ClientNote::NumbersFromZero { decided, .. }
+            | ClientNote::InstanceFenced { decided } => Some(*decided),
             ClientNote::Fenced { decided }
             | ClientNote::CanOnlyAbort { decided, .. }
             | ClientNote::TransactionsEnd { decided, .. } => *decided,

@@ -196,7 +196,16 @@ notes! {
         /// The log cleaner ended a round of compaction early, because the broker has learned that the topic's
         /// `cleanup.policy` no longer includes `compact`.
         CleaningAbortedByPolicy,
-        /// The log cleaner cannot decode a batch, and skips the partition until the broker restarts.
+        /// A batch does not fit into the log cleaner's buffer (rule `cleaner-buffer`).
+        BatchTooLargeToClean {
+            /// The base offset of the batch.
+            offset: Offset,
+            /// The size of the batch in bytes.
+            size: u64,
+            /// The size in bytes up to which the buffer may grow.
+            limit: u64,
+        },
+        /// The log cleaner cannot read a batch, and skips the partition until the broker restarts.
         Uncleanable,
         /// The replica fetcher marked the partition as failed. It does not fetch the partition until the controller
         /// sends a new partition state.

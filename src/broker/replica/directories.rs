@@ -415,10 +415,11 @@ impl ReplicaManager {
     }
 
     /// Writes the disk error that halts the broker to the simulation's trace. On a broker with only one log directory,
-    /// only a "disk full" error is written.
+    /// only a full disk or a missing file is written.
     pub(super) fn note_fatal_error(&self, env: &mut Env<'_>) {
         if let Some((directory, error)) = self.directories.fatal
-            && (self.config.log_dirs.are_several() || error == LogError::Disk(DiskError::Full))
+            && (self.config.log_dirs.are_several()
+                || matches!(error, LogError::Disk(DiskError::Full | DiskError::NotFound)))
         {
             self.note_disk_error(directory, error, env);
         }
@@ -430,9 +431,12 @@ impl ReplicaManager {
         }
         env.note(|| {
             let directory = Arc::clone(&self.config.log_dirs.paths[directory]);
-            Note::Broker(BrokerNote::DirectoryError {
-                directory,
-                is_full: error == LogError::Disk(DiskError::Full),
+            Note::Broker(match error {
+                LogError::Disk(DiskError::NotFound) => BrokerNote::FileMissing { directory },
+                _ => BrokerNote::DirectoryError {
+                    directory,
+                    is_full: error == LogError::Disk(DiskError::Full),
+                },
             })
         });
     }

@@ -5,8 +5,9 @@
 //! 3. It writes `cleaner-offset-checkpoint`, and applies retention to all compacted logs.
 //! 4. If no log needed compaction, it sleeps for `log.cleaner.backoff.ms`.
 //!
-//! A disk error fails the log directory. A batch that cannot be decoded ends the cleaner's thread, or makes the
-//! partition uncleanable until the broker restarts (rule `cleaner-failure`).
+//! A disk error fails the log directory. A batch that cannot be decoded, or that does not fit into the cleaner's buffer
+//! (rule `cleaner-buffer`), ends the cleaner's thread or makes the partition uncleanable until the broker restarts (rule
+//! `cleaner-failure`).
 //!
 //! The cleaner has no timer while no log has anything that it could delete, so that an idle cluster costs nothing.
 //!
@@ -15,9 +16,9 @@
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
-use crate::ids::TopicPartition;
-use crate::log::CleanerStep;
+use crate::ids::{Offset, TopicPartition};
 use crate::log::partition_log::LogError;
+use crate::log::{CLEANER_BUFFER, CleanerStep};
 use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
 use crate::time::{Micros, Time};
@@ -165,6 +166,30 @@ impl ReplicaManager {
         let dirty_percent = cleanable.dirty_percent();
         let from = cleanable.first_dirty;
         env.note(|| Note::Replica(tp, ReplicaNote::CleaningStarted { from, to, dirty_percent }));
+        self.fail_on_oversized_batch(tp, to, env)
+    }
+
+    /// Ends the round that has just started, if a batch below `end` does not fit into the cleaner's buffer
+    /// (`Cleaner.growBuffers`).
+    fn fail_on_oversized_batch(
+        &mut self,
+        tp: TopicPartition,
+        end: Offset,
+        env: &mut Env<'_>,
+    ) -> Result<(), LogError> {
+        let rule = self.era.rules.cleaner_buffer;
+        let initial = CLEANER_BUFFER / u64::from(self.config.cleaner.threads.max(1));
+        let of_broker = self.config.topic_defaults.max_message_bytes;
+        let log = &mut self.partition_mut(tp).expect("the log that is being cleaned is hosted").log;
+        let Some(limit) = rule.limit(initial, log.config().max_message_bytes, of_broker) else {
+            return Ok(());
+        };
+        let Some(batch) = log.first_oversized_batch(end, limit) else { return Ok(()) };
+        let (offset, size) = (batch.base_offset, batch.size.into());
+        env.note(|| Note::Ruled(Decided::by(rule)));
+        env.note(|| Note::Replica(tp, ReplicaNote::BatchTooLargeToClean { offset, size, limit }));
+        log.abort_cleaning(env.disk)?;
+        self.on_cleaner_failure(env);
         Ok(())
     }
 

@@ -8,7 +8,7 @@
 //! 3. Only the polling thread handles JoinGroup and SyncGroup responses. Other responses are handled by the polling
 //!    thread or the heartbeat thread.
 //! 4. Before a group leader assigns partitions, it requests metadata for the topics that only other members subscribe
-//!    to.
+//!    to. It also waits for a metadata update that is already due or in flight.
 
 use super::RequestPurpose;
 use crate::client::{Readiness, Route};
@@ -20,7 +20,7 @@ use crate::ids::{CallId, Topic};
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, Env};
-use crate::note::{ClientNote, Note};
+use crate::note::{ClientNote, Decided, Note};
 use crate::time::{Micros, Time};
 
 /// The margin that a JoinGroup timeout adds to `max.poll.interval.ms` (`JOIN_GROUP_TIMEOUT_LAPSE`).
@@ -144,7 +144,7 @@ impl Consumer {
         env: &mut Env<'_>,
     ) {
         let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
-        let now = env.now;
+        let (now, fenced_member) = (env.now, self.era.rules.fenced_member);
         let member = self.member_mut();
         match (about, response) {
             (RequestPurpose::Former, _) => {}
@@ -163,7 +163,13 @@ impl Consumer {
                 }
             }
             (_, Response::Heartbeat(answer)) => {
+                let was_fenced = member.membership.has_ended_heartbeats();
                 member.membership.on_heartbeat(answer.error, now);
+                if member.membership.has_ended_heartbeats() && !was_fenced {
+                    env.note(|| {
+                        Note::Client(ClientNote::InstanceFenced { decided: Decided::by(fenced_member) })
+                    });
+                }
                 match answer.error {
                     Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
                         self.back_off_heartbeat(env)
@@ -275,8 +281,8 @@ impl Consumer {
                 .for_each(|topic| self.client.metadata.want_later(*topic));
             new.retain(|topic| !own.contains(topic));
         }
+        let waits = !new.is_empty() || version == 0 || self.client.metadata.is_outdated();
         let member = self.member_mut();
-        let waits = !new.is_empty() || version == 0;
         member.awaits_metadata = waits.then_some(version);
         new.iter().for_each(|topic| self.client.metadata.want(*topic));
         waits

@@ -4,7 +4,7 @@
 //! its assignment (rule `member-heartbeat`). If the application does not poll for `max.poll.interval.ms`, the member
 //! leaves the group. A static member does not send LeaveGroup.
 
-use super::{Membership, Phase, RebalanceEvent};
+use super::{Membership, Phase};
 use crate::error::KafkaError;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
@@ -15,8 +15,7 @@ impl Membership {
     /// Runs the heartbeat thread. Returns the Heartbeat, LeaveGroup or FindCoordinator request that is due.
     #[inline]
     pub fn background(&mut self, now: Time) -> Option<Request> {
-        if !self.era.rules.member_heartbeat.is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable)
-        {
+        if !self.sends_heartbeats() {
             return None;
         }
         if self.coordinator.is_none() {
@@ -42,6 +41,14 @@ impl Membership {
         Some(request.into())
     }
 
+    /// Returns whether the heartbeat thread is alive and enabled.
+    #[inline]
+    fn sends_heartbeats(&self) -> bool {
+        let rule = self.era.rules.member_heartbeat;
+        rule.is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable)
+            && !self.has_ended_heartbeats()
+    }
+
     /// Returns the time at which the member leaves the group unless the application polls first.
     fn leaves_at(&self) -> Time {
         if self.era.rules.silent_application.leaves() { self.poll_ends_at } else { Time::NEVER }
@@ -57,13 +64,8 @@ impl Membership {
     /// Returns when the heartbeat thread ([`Self::background`]) must run next.
     #[inline]
     pub fn deadline(&self) -> Time {
-        let beats = self
-            .era
-            .rules
-            .member_heartbeat
-            .is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable);
         match self.coordinator {
-            _ if !beats => Time::NEVER,
+            _ if !self.sends_heartbeats() => Time::NEVER,
             Some(_) => self.heartbeat_at.min(self.session_ends_at).min(self.leaves_at()),
             None if !self.finds_coordinator => self.not_before,
             None => Time::NEVER,
@@ -84,7 +86,9 @@ impl Membership {
             Some(error @ (KafkaError::UnknownMemberId | KafkaError::IllegalGeneration)) => {
                 self.on_membership_error(error)
             }
-            Some(error) => self.events.push(RebalanceEvent::Refused(error)),
+            Some(KafkaError::FencedInstanceId) => self.on_fenced_heartbeat(),
+            // The application does not see other errors. The heartbeat is repeated (`failHeartbeat`).
+            Some(_) => self.heartbeat_at = now + self.settings.retry_backoff,
         }
     }
 

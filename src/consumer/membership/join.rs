@@ -38,6 +38,7 @@ impl Membership {
             self.prepare_to_join();
         }
         self.transition_to(Phase::Rejoining);
+        self.fencing.has_ended_heartbeats = false;
         self.join_requests.get_or_insert((now, now)).1 = now;
         self.waiting = Some(Waiting::Join);
         self.joined = self.topics.clone();

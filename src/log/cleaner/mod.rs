@@ -12,7 +12,7 @@
 //! Left out:
 //! - The I/O throttle.
 //! - Hash collisions in the offset map.
-//! - A batch that is too large for the read buffer.
+//! - `log.cleaner.io.buffer.size`, which always has its default.
 //! - The error when the index of a cleaned segment is full.
 
 mod filter;
@@ -23,9 +23,10 @@ mod transactions;
 
 pub use filter::{Removal, RemovedRecord};
 pub use round::CleanerStep;
+pub(crate) use round::READ_BUFFER;
 pub(super) use round::Round;
 
-use super::partition_log::PartitionLog;
+use super::partition_log::{BatchInfo, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
 use crate::ids::Offset;
@@ -88,6 +89,13 @@ impl PartitionLog {
         if self.has_invalid_cleaner_checkpoint() {
             self.lifecycle.first_dirty = Some(self.start);
         }
+    }
+
+    /// Returns the first batch of more than `limit` bytes that a round of compaction up to `end` must read.
+    pub(crate) fn first_oversized_batch(&self, end: Offset, limit: u64) -> Option<&BatchInfo> {
+        let segments = self.closed.iter().take_while(|segment| segment.base < end);
+        let mut batches = segments.flat_map(|segment| &self.batches.infos()[self.batches_in(segment)]);
+        batches.find(|batch| u64::from(batch.size) > limit)
     }
 
     /// Returns the non-active segments that overlap the offset range `from..to`.

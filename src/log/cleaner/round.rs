@@ -26,7 +26,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// The size of the cleaner's read buffer: half of the default `log.cleaner.io.buffer.size`.
-const READ_BUFFER: u64 = 256 * 1024;
+pub(crate) const READ_BUFFER: u64 = 256 * 1024;
 
 /// A round of compaction that is in progress.
 #[derive(Clone, Debug)]

@@ -70,6 +70,7 @@ impl PartitionLog {
         let base = new.segment.base;
         match new.stage {
             Stage::Written => {
+                self.require_files([&new.segment], CLEANED, disk)?;
                 segment::change_suffix(&self.directory, base, CLEANED, SWAP, disk)?;
                 new.stage = Stage::Prepared;
                 Ok(CleanerStep::Prepared(base))
@@ -81,6 +82,7 @@ impl PartitionLog {
                 Ok(CleanerStep::Replaced { offsets: new.offsets.clone(), segments, removed })
             }
             Stage::Replaced => {
+                self.require_files([&new.segment], SWAP, disk)?;
                 segment::change_suffix(&self.directory, base, SWAP, "", disk)?;
                 if !new.aborts.is_empty() {
                     self.aborts.add_file(base);
@@ -108,6 +110,7 @@ impl PartitionLog {
         let Range { start, end } = new.offsets;
         let below = |offset| self.closed.partition_point(|segment: &Segment| segment.base < offset);
         let places = below(start)..below(end);
+        self.require_files(&self.closed[places.clone()], "", disk)?;
         let old: Vec<Segment> = Arc::make_mut(&mut self.closed).splice(places, [new.segment]).collect();
         self.batches.replace(segment::batches_of(&self.batches, start, Some(end)), &new.batches);
         self.aborts.replace(start..end, &new.aborts);

@@ -9,6 +9,7 @@ pub mod deleted_offsets;
 pub mod empty_since;
 pub mod failed_commit;
 pub mod failed_join;
+pub mod fenced_member;
 pub mod first_session;
 pub mod former_coordinator;
 pub mod heartbeat_generation;

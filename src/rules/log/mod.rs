@@ -3,6 +3,7 @@
 pub mod cleanable_end;
 pub mod cleaned_aborts;
 pub mod cleaned_transactions;
+pub mod cleaner_buffer;
 pub mod cleaner_failure;
 pub mod compacted_start;
 pub mod last_batch;

@@ -186,6 +186,10 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         ClientNote::Joins { .. } | ClientNote::DealsOut { .. } | ClientNote::PollTimedOut { .. } => {
             plain(Zoom::Story, group_lines::of_member(note, context))
         }
+        ClientNote::InstanceFenced { decided } => {
+            let text = "is FENCED, and stops its heartbeats: its group.instance.id has another member id";
+            Wording { decided: Some(*decided), once: true, ..plain(Zoom::Story, text) }
+        }
         ClientNote::Polls | ClientNote::PollReturned { .. } if context.closest < Zoom::Effects => {
             return None;
         }
@@ -245,11 +249,7 @@ pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wordin
         Delivery::Transaction { call, result } => {
             plain(Zoom::Story, transaction_lines::returned(*call, *result, context.era()))
         }
-        Delivery::Rebalanced(event) => {
-            let has_none =
-                group_lines::member_of(context).is_some_and(|member| member.membership.assigned().is_empty());
-            story_line(group_lines::rebalanced(event, has_none, context.era()))
-        }
+        Delivery::Rebalanced(event) => group_lines::rebalanced(event, context),
         Delivery::Worked(portion) => story_line(group_lines::worked(portion, context)),
         Delivery::Committed { result: Ok(()), .. } if context.closest < Zoom::Messages => return None,
         Delivery::Committed { offsets, result, .. } => {

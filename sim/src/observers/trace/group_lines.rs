@@ -155,9 +155,15 @@ pub(super) fn of_member(note: &ClientNote, context: &LineContext<'_>) -> String 
     }
 }
 
-/// Returns the printed line for a rebalance event that an application receives. `has_none` is true if the consumer owns
-/// no partitions after the event.
-pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (Zoom, String) {
+/// Returns the printed line for a rebalance event that an application receives.
+pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> Wording {
+    let member = member_of(context);
+    let has_none = member.is_some_and(|member| member.membership.assigned().is_empty());
+    let thrown = |exception: &str| {
+        let has_ended = member.is_none_or(|member| member.application.has_ended());
+        let then = if has_ended { "which ends its application" } else { "and its application polls again" };
+        Wording { once: !has_ended, ..plain(Zoom::Story, format!("`poll` THROWS {exception}, {then}")) }
+    };
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),
         RebalanceEvent::Lost(lost) => {
@@ -165,7 +171,7 @@ pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (
         }
         RebalanceEvent::Assigned(added) if added.is_empty() && has_none => "is assigned NOTHING".to_owned(),
         RebalanceEvent::Assigned(added) if added.is_empty() => {
-            return (Zoom::Messages, "is assigned no new partitions".to_owned());
+            return plain(Zoom::Messages, "is assigned no new partitions");
         }
         RebalanceEvent::Assigned(added) => {
             format!("is assigned {partitions}", partitions = partitions(added))
@@ -176,12 +182,10 @@ pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (
                 partitions = partitions(had)
             )
         }
-        RebalanceEvent::Threw(exception) => format!("`poll` THROWS {exception}, which ends its application"),
-        RebalanceEvent::Refused(error) => {
-            format!("`poll` THROWS {error}, which ends its application", error = error.name(era))
-        }
+        RebalanceEvent::Threw(exception) => return thrown(exception),
+        RebalanceEvent::Refused(error) => return thrown(error.name(context.era())),
     };
-    (Zoom::Story, text)
+    plain(Zoom::Story, text)
 }
 
 /// Returns the line for the result of an offset commit, as the consumer sees it.

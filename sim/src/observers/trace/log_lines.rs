@@ -79,9 +79,16 @@ pub(super) fn line(
             Zoom::Story,
             "ABORTS compaction: it has learned that cleanup.policy no longer includes compact".to_owned(),
         ),
-        ReplicaNote::Uncleanable => {
-            (Zoom::Story, "its log is UNCLEANABLE until the broker restarts: a batch is corrupt".to_owned())
-        }
+        ReplicaNote::BatchTooLargeToClean { offset, size, limit } => (
+            Zoom::Story,
+            format!(
+                "the batch at offset {offset} has {size} bytes; the cleaner's buffer grows only to {limit}"
+            ),
+        ),
+        ReplicaNote::Uncleanable => (
+            Zoom::Story,
+            "its log is UNCLEANABLE until the broker restarts: a batch is unreadable".to_owned(),
+        ),
         ReplicaNote::TopicIdMissing => {
             (Zoom::Story, "its log has NO TOPIC ID: the file partition.metadata is missing".to_owned())
         }
@@ -170,6 +177,9 @@ pub(super) fn of_broker(note: &BrokerNote) -> String {
             format!("cannot write to {directory}: NO SPACE left on the device")
         }
         BrokerNote::DirectoryError { directory, .. } => format!("gets an I/O ERROR in {directory}"),
+        BrokerNote::FileMissing { directory } => {
+            format!("gets NoSuchFileException: a file has VANISHED from {directory}")
+        }
         BrokerNote::DirectoryOffline { directory, partitions } => {
             let names: Vec<String> = partitions.iter().map(ToString::to_string).collect();
             if names.is_empty() {
@@ -192,7 +202,7 @@ pub(super) fn of_broker(note: &BrokerNote) -> String {
         }
         BrokerNote::DuplicateLog { partition } => format!("finds {partition} in TWO log directories"),
         BrokerNote::CleanerThreadDied { partition } => {
-            format!("its log cleaner thread DIES on a corrupt batch of {partition}")
+            format!("its log cleaner thread DIES on an unreadable batch of {partition}")
         }
         BrokerNote::ClientThrottled { client_id, quota, throttle_time, holds_response } => {
             let action = if *holds_response { "holds the response" } else { "mutes the connection" };

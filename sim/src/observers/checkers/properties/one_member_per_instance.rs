@@ -70,7 +70,7 @@ impl OneMemberPerInstance {
             RebalanceEvent::Refused(KafkaError::FencedInstanceId) => {
                 let counted = group.static_member(Some(instance));
                 let ids = self.0.get(&key).map_or(&[][..], Vec::as_slice);
-                is_older(ids, counted.as_ref(), id)
+                is_older(ids, counted.as_ref(), own.latest_id())
                     .then(|| (node, consumer.member().expect("the consumer is a group member")))
             }
             _ => None,
