@@ -59,7 +59,7 @@ enum Work {
 /// The state of a running admin tool that sends requests to a partition leader.
 #[derive(Clone, Debug)]
 pub(super) struct AtLeader {
-    partition: TopicPartition,
+    pub partition: TopicPartition,
     work: Work,
     /// The time at which the admin tool times out. Set when the tool starts.
     gives_up_at: Option<Time>,

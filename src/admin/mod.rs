@@ -34,7 +34,7 @@ pub(crate) mod topic_name;
 pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 
-use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient};
+use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Obstacle, ToolTarget};
 use crate::command::{Delivery, NodeCommand, OperatorError};
 use crate::era::Era;
 use crate::ids::{CallId, NodeId, TopicPartition};
@@ -267,6 +267,26 @@ impl Operator {
     /// the operator accepts data loss in that partition.
     pub fn has_allowed_loss(&self, partition: TopicPartition) -> bool {
         self.unclean.contains(&partition)
+    }
+
+    /// Returns what the running tool needs, or `None` if no tool is running.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        let target = match &self.running {
+            Running::Nothing => return None,
+            Running::OfZooKeeper(..) => {
+                return Some(Obstacle::Tool { target: ToolTarget::ZooKeeper, peer: Some(NodeId::ZOOKEEPER) });
+            }
+            Running::OfBrokers(BrokerTool::AtLeader(tool)) => ToolTarget::Leader(tool.partition),
+            Running::OfBrokers(BrokerTool::OfController(_)) => ToolTarget::Controller,
+            Running::OfBrokers(BrokerTool::AtCoordinators(_) | BrokerTool::MoveReplica(_)) => {
+                ToolTarget::Brokers
+            }
+        };
+        let peer = self.client.unanswered().map(|(node, _)| node).chain(self.client.silent()).next();
+        Some(Obstacle::Tool { target, peer })
     }
 
     fn on_session(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {

@@ -24,6 +24,7 @@ pub mod fetch_session;
 mod idle_topics;
 pub mod metadata;
 pub mod network;
+mod obstacle;
 #[cfg(test)]
 pub mod testing;
 
@@ -34,3 +35,5 @@ pub use connections::Route;
 pub use fetch_session::FetchSessionHandler;
 pub use metadata::{Leader, Metadata};
 pub use network::{ClientSettings, NetworkClient, Readiness};
+#[doc(hidden)]
+pub use obstacle::{Obstacle, ToolTarget};

@@ -353,6 +353,13 @@ impl NetworkClient {
         self.connections.iter().filter_map(oldest)
     }
 
+    /// Returns the in-flight requests of the data connection to a broker, oldest first.
+    pub(crate) fn in_flight_to(&self, node: NodeId) -> Option<&VecDeque<InFlightRequest>> {
+        let index =
+            self.connections.binary_search_by_key(&node.into(), |connection| connection.route).ok()?;
+        Some(&self.connections[index].in_flight)
+    }
+
     /// Whether the client knows the leader of a partition and is connected to it.
     pub fn reaches_leader(&self, partition: TopicPartition) -> bool {
         self.metadata.leader(partition).is_some_and(|leader| self.is_connected(leader.node))

@@ -38,7 +38,7 @@ mod tests;
 pub mod work;
 
 use crate::client::{
-    Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient,
+    Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient, Obstacle,
 };
 use crate::command::{Delivery, NodeCommand, StartAt};
 pub use crate::common::rebalance_event;
@@ -203,6 +203,14 @@ impl Consumer {
         let is_alone = self.member.as_ref().is_some_and(|member| member.looks_for_coordinator());
         all.extend(is_alone.then_some(Awaited::Coordinator));
         all
+    }
+
+    /// Returns what delays the consumer at the time `now`, apart from what its positions and its group show.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn obstacles(&self, now: Time) -> Vec<Obstacle> {
+        self.client.throttles(now).collect()
     }
 
     /// Returns the consumer's settings.

@@ -223,7 +223,10 @@ impl GroupCoordinator {
             deletion.respond(None, context.env);
         }
         if !gone.is_empty() {
-            context.note(group, || GroupNote::OffsetsForgotten { partitions: gone });
+            context.note(group, || GroupNote::OffsetsForgotten {
+                partitions: gone,
+                cause: crate::note::OffsetsRemoval::Requested,
+            });
         }
         if removes_group {
             self.groups.remove(&name);

@@ -16,7 +16,7 @@ use super::records::Key;
 use crate::ids::TopicPartition;
 use crate::messages::produce::Acks;
 use crate::node::Env;
-use crate::note::{GroupNote, Note};
+use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::phases::{Periodic, Phase};
 use crate::rules::deleted_offsets::DeletedOffsets;
 use crate::rules::offset_expiry::{Runs, Users};
@@ -71,7 +71,7 @@ impl GroupCoordinator {
     fn remove_expired(&mut self, env: &mut Env<'_>) {
         let (now, retention) = (env.wall, self.config.offsets_retention);
         let rule = self.era.rules.offset_expiry;
-        self.remove_offsets(env, |group| {
+        self.remove_offsets(OffsetsRemoval::Expired, env, |group| {
             let runs = rule.runs(group.users());
             let is_over = |partition: &TopicPartition, known: &CommittedRecord| {
                 group.is_expired(runs, *partition, known, retention, now)
@@ -86,7 +86,7 @@ impl GroupCoordinator {
         let has_pending = |group: &Group| deleted.iter().any(|partition| group.is_pending(*partition));
         let has_tombstones = self.groups.values().any(has_pending)
             && env.decide(self.era.rules.deleted_offsets, DeletedOffsets::has_tombstones);
-        self.remove_offsets(env, |group| {
+        self.remove_offsets(OffsetsRemoval::TopicDeleted, env, |group| {
             let needs_tombstone = |partition: &TopicPartition| {
                 group.offsets.contains_key(partition) || has_tombstones && group.is_pending(*partition)
             };
@@ -96,7 +96,12 @@ impl GroupCoordinator {
         });
     }
 
-    fn remove_offsets(&mut self, env: &mut Env<'_>, what: impl Fn(&mut Group) -> Vec<TopicPartition>) {
+    fn remove_offsets(
+        &mut self,
+        cause: OffsetsRemoval,
+        env: &mut Env<'_>,
+        what: impl Fn(&mut Group) -> Vec<TopicPartition>,
+    ) {
         let names: Vec<Name> = self.groups.keys().cloned().collect();
         for name in names {
             let Some((group, mut context)) = self.group_with_context(&name, env) else { continue };
@@ -119,7 +124,7 @@ impl GroupCoordinator {
                 context.store_with(&name, tombstones, Acks::None, OnAppend::Nothing);
             }
             if !gone.is_empty() {
-                context.note(group, || GroupNote::OffsetsForgotten { partitions: gone });
+                context.note(group, || GroupNote::OffsetsForgotten { partitions: gone, cause });
             }
             if is_dead {
                 self.groups.remove(&name);

@@ -213,6 +213,13 @@ notes! {
             /// The request queue time, local time, remote time, response queue time and response send time.
             parts: Vec<Micros>,
         },
+        /// A follower's Fetch request has been in the request queue for a long time, so the follower seems to lag.
+        FollowerFetchQueued {
+            /// The follower.
+            follower: crate::ids::NodeId,
+            /// The time that the request has spent in the queue so far.
+            waited: Micros,
+        },
         /// A log cleaner thread died, because it could not read a batch.
         CleanerThreadDied {
             /// The partition that the thread was compacting.

@@ -6,6 +6,20 @@ use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
 
+/// Why a group coordinator removed committed offsets.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum OffsetsRemoval {
+    /// The offsets have expired (`offsets.retention.minutes`).
+    Expired,
+    /// The topic of the offsets was deleted.
+    TopicDeleted,
+    /// An admin client sent DeleteGroups or OffsetDelete.
+    Requested,
+}
+
 notes! {
     /// An event that a group coordinator reports to the simulator about a consumer group.
     GroupNote {
@@ -60,6 +74,8 @@ notes! {
         OffsetsForgotten {
             /// The partitions whose offsets were removed.
             partitions: Vec<TopicPartition>,
+            /// Why the offsets were removed.
+            cause: OffsetsRemoval,
         },
         /// The group was removed because it had neither members nor offsets.
         Forgotten,

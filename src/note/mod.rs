@@ -21,6 +21,8 @@ pub use broker::{BrokerNote, RequestStage};
 pub use client::ClientNote;
 pub use controller::ControllerNote;
 pub use group::GroupNote;
+#[doc(hidden)]
+pub use group::OffsetsRemoval;
 pub use quorum::QuorumNote;
 pub use replica::ReplicaNote;
 pub use transaction::TransactionNote;

@@ -26,6 +26,7 @@ mod batching_tests;
 mod closing;
 mod drain_order;
 mod many_sends;
+mod obstacles;
 pub mod open_batch;
 pub mod outcome;
 pub mod partitioner;

@@ -176,6 +176,9 @@ pub struct Run {
     /// events of one run.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
+    /// The number of threads for several files, releases or seeds.
+    #[command(flatten)]
+    pub workers: Workers,
     /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,

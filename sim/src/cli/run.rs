@@ -375,7 +375,8 @@ fn list(
     let mut listing = Listing::default();
     let mut failed = None;
     let mut aborted_runs = 0;
-    jobs::in_order(
+    jobs::in_order_on(
+        arguments.workers.jobs,
         jobs.len(),
         |index| {
             let (ready, era) = jobs[index];

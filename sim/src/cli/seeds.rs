@@ -116,7 +116,8 @@ fn one_era(
     let mut count = Count::default();
     let mut failed = None;
     let mut seed = seeds.start;
-    jobs::in_order(
+    jobs::in_order_on(
+        arguments.workers.jobs,
         (seeds.end - seeds.start) as usize,
         |index| {
             let seed = seeds.start + index as u64;

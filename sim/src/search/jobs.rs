@@ -31,9 +31,19 @@ pub struct Jobs<'a> {
 
 /// Runs jobs `0..count` in parallel, and passes their results to `take` in that order. Stops early when `take` returns
 /// false.
-pub fn in_order<T: Send>(count: usize, job: impl Fn(usize) -> T + Sync, mut take: impl FnMut(T) -> bool) {
+pub fn in_order<T: Send>(count: usize, job: impl Fn(usize) -> T + Sync, take: impl FnMut(T) -> bool) {
+    in_order_on(None, count, job, take);
+}
+
+/// Like [`in_order`], with this number of threads. `None` means one for each processor.
+pub(crate) fn in_order_on<T: Send>(
+    threads: Option<usize>,
+    count: usize,
+    job: impl Fn(usize) -> T + Sync,
+    mut take: impl FnMut(T) -> bool,
+) {
     let stop = AtomicBool::new(false);
-    let jobs = Jobs { count, threads: None, at_most: None, stop: &stop };
+    let jobs = Jobs { count, threads, at_most: None, stop: &stop };
     in_parallel(&jobs, job, |result, bar| bar.suspend(|| take(result)));
 }
 

@@ -9,6 +9,7 @@ use crate::engine::kernel::Kernel;
 use crate::engine::kernel::encoding::EventKind;
 use crate::engine::net::idle::IdleTimeout;
 use crate::observers::timeline::Done;
+use crate::observers::trace::Damage;
 use crate::observers::trace::recorder::Known;
 use crate::simulation::effects::packet_fact;
 use kafka::ids::NodeId;
@@ -322,6 +323,11 @@ impl World {
             DiskFault::Unreadable { file, fails } => ([7, u64::from(*fails)], file.as_str(), false),
         };
         let file = file.to_owned();
+        self.recorder.describe_damage(if matches!(fault, DiskFault::Wipe) {
+            Damage::EmptyDisk
+        } else {
+            Damage::File
+        });
         let disk = &mut self.kernel.machines[usize::from(node.0)].disk;
         if matches!(fault, DiskFault::Rot { .. }) {
             self.checks.read_compacted_logs(node, &self.nodes, disk);

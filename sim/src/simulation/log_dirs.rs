@@ -5,6 +5,7 @@ use super::faults::Code;
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::Process;
 use crate::engine::disk::VolumeFault;
+use crate::observers::trace::Damage;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
 
@@ -31,6 +32,7 @@ impl World {
         let id = self.fault(Code::Volume, node, &numbers);
         self.kernel.hash.put_bytes(directory.as_bytes());
         if fault == VolumeFault::Wipe {
+            self.recorder.describe_damage(Damage::EmptyDirectory);
             self.life_event(id, node, LifeEvent::DiskDamaged, None);
         }
         self.finish(id);

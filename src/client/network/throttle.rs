@@ -2,6 +2,7 @@
 //! `NetworkClient.maybeThrottle`). As in Kafka, reconnecting does not end the throttle time.
 
 use super::NetworkClient;
+use crate::client::Obstacle;
 use crate::messages::Response;
 use crate::node::Env;
 use crate::rules::throttled_timeout::ThrottledTimeout;
@@ -30,6 +31,12 @@ impl NetworkClient {
     #[inline]
     pub(super) fn is_throttled(&self, index: usize, now: Time) -> bool {
         self.throttled.iter().any(|(route, until)| *route == self.connections[index].route && *until > now)
+    }
+
+    /// Returns the brokers whose throttle time has not ended, as obstacles.
+    pub(crate) fn throttles(&self, now: Time) -> impl Iterator<Item = Obstacle> {
+        let current = self.throttled.iter().filter(move |(_, until)| *until > now);
+        current.map(|(route, _)| Obstacle::Throttle(route.node))
     }
 
     /// Returns the time after `now` at which the next throttle time ends.

@@ -32,6 +32,7 @@ mod resume;
 mod tests;
 
 use super::Producer;
+use crate::client::Obstacle;
 use crate::command::ClientError;
 use crate::config::ProducerConfig;
 use crate::era::Era;
@@ -278,6 +279,11 @@ impl Producer {
         } else {
             partitions.new.push(partition);
         }
+    }
+
+    /// Returns which coordinator the producer has a request for, if any.
+    pub(super) fn pending_coordinator_request(&self) -> Option<Obstacle> {
+        self.transactions.as_ref()?.requests.obstacle()
     }
 
     /// Whether the producer is waiting to find a coordinator.

@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 const PAUSE: Micros = Micros(5_000_000);
 /// A wait in the request queue is printed in the run's output if it is at least this long.
 const LONG_QUEUE_TIME: Micros = Micros(100_000);
+/// A follower's wait in the request queue gets a line of its own if it is at least this long.
+const LONG_FETCH_QUEUE_TIME: Micros = Micros(2_000_000);
 /// A network thread's wait for the disk is printed in the run's output if it is at least this long.
 const LONG_READ: Micros = Micros(10_000);
 /// The utilization of a resource, such as the disk, is averaged over a sampling interval of at least this length.
@@ -84,6 +86,25 @@ impl Server {
             let [on_cpu, on_disk, on_lock] = apportion(usage.threads.total(), times);
             let queued = self.request_queue.requests.len();
             self.report(BrokerNote::HandlersBusy { on_cpu, on_disk, on_lock, queued, waited });
+        }
+        if waited >= LONG_FETCH_QUEUE_TIME {
+            self.check_queued_followers();
+        }
+    }
+
+    /// Reports a follower's Fetch request that has been in the request queue for long. The leader cannot tell this from
+    /// a follower that has stopped fetching, and may remove the follower from the ISR (KIP-501).
+    fn check_queued_followers(&mut self) {
+        let queued = self.request_queue.requests.iter().filter_map(|id| self.peers.get(id));
+        let mut late = queued
+            .filter_map(|peer| Some((peer.client, peer.call.as_ref()?)))
+            .map(|(client, call)| (client, call.api, call.time_in_stage(self.now)))
+            .take_while(|(.., waited)| *waited >= LONG_FETCH_QUEUE_TIME);
+        let fetch = late.find(|(client, api, _)| client.is_broker && *api == Some(ApiKey::Fetch));
+        if let Some((client, _, waited)) = fetch
+            && self.is_news("queued follower", waited.0)
+        {
+            self.report(BrokerNote::FollowerFetchQueued { follower: client.node, waited });
         }
     }
 

@@ -6,6 +6,7 @@ use super::Zoom;
 use super::client_lines;
 use super::lines::{self, LineContext, Wording};
 use super::message_lines;
+use super::news::Damage;
 use crate::base::facts::{LifeEvent, Wait};
 use crate::base::nodes::Process;
 use kafka::era::Era;
@@ -157,7 +158,11 @@ fn life(life: LifeEvent, exit: Option<ExitReason>, context: &LineContext<'_>) ->
             "EXITS: it could not register with a controller within initial.broker.registration.timeout.ms"
         }
         (LifeEvent::LostPower, _) => "LOSES POWER",
-        (LifeEvent::DiskDamaged, _) => "its disk is DAMAGED",
+        (LifeEvent::DiskDamaged, _) => match context.news.damage {
+            Damage::File => "its disk is DAMAGED",
+            Damage::EmptyDisk => "its disk is EMPTY: all its stored data is lost",
+            Damage::EmptyDirectory => "one of its log directories is EMPTY: the data in it is lost",
+        },
     };
     Some(text.to_owned())
 }

@@ -23,7 +23,7 @@ use kafka::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use kafka::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
 use kafka::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
 use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use kafka::note::{ClientNote, GroupNote};
+use kafka::note::{ClientNote, GroupNote, OffsetsRemoval};
 use kafka::time::Micros;
 
 fn refused(error: Option<KafkaError>, era: &Era, otherwise: impl FnOnce() -> String) -> String {
@@ -272,10 +272,15 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
             let offsets = super::message_lines::joined(offsets);
             (Zoom::Story, format!("group {group}: committed {offsets}"))
         }
-        GroupNote::OffsetsForgotten { partitions: forgotten } => (
-            Zoom::Story,
-            format!("group {group}: offsets of {partitions} are DELETED", partitions = partitions(forgotten)),
-        ),
+        GroupNote::OffsetsForgotten { partitions: forgotten, cause } => {
+            let why = match cause {
+                OffsetsRemoval::Expired => "expired (offsets.retention.minutes)",
+                OffsetsRemoval::TopicDeleted => "the topic is deleted",
+                OffsetsRemoval::Requested => "an admin client asks for it",
+            };
+            let partitions = partitions(forgotten);
+            (Zoom::Story, format!("group {group}: offsets of {partitions} are DELETED: {why}"))
+        }
         GroupNote::Forgotten => {
             (Zoom::Story, format!("group {group}: deleted because it has no members or offsets"))
         }

@@ -251,8 +251,10 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
         }
         ReplicaNote::DeletionRefused { before, error } => {
             let offset = if before.0 == -1 { "the high watermark".to_owned() } else { before.to_string() };
+            let why =
+                if *error == KafkaError::PolicyViolation { " (cleanup.policy lacks delete)" } else { "" };
             let error = error.name(context.era());
-            plain(Zoom::Story, format!("{prefix}REFUSES to delete records below {offset}: {error}"))
+            plain(Zoom::Story, format!("{prefix}REFUSES to delete records below {offset}: {error}{why}"))
         }
         ReplicaNote::PartitionFailed => plain(
             Zoom::Story,

@@ -17,6 +17,12 @@ pub(super) fn line(note: &BrokerNote, context: &LineContext<'_>) -> Option<Wordi
             let (threads, waited) = (threads.join(", "), elapsed(*waited));
             format!("has NO IDLE handler thread ({threads}); {queued} queued, the oldest for {waited}")
         }
+        BrokerNote::FollowerFetchQueued { follower, waited } => {
+            let (follower, waited) = (name(follower), elapsed(*waited));
+            format!(
+                "has left a Fetch of {follower} in its request queue for {waited}: the follower SEEMS to lag"
+            )
+        }
         BrokerNote::RequestQueueFull { capacity } => {
             format!("has a FULL request queue ({capacity}): its network threads block")
         }

@@ -32,6 +32,7 @@ pub mod recorder;
 mod repeats;
 pub mod replicas;
 pub(crate) mod sparkline;
+mod stalls;
 pub mod story;
 mod tables;
 #[cfg(test)]
@@ -41,6 +42,8 @@ mod timer_lines;
 mod transaction_lines;
 mod unowned;
 mod waits;
+
+pub(crate) use news::Damage;
 
 use kafka::time::Micros;
 use std::sync::OnceLock;

@@ -26,6 +26,20 @@ pub struct News {
     /// The KRaft partitions that are recovering from an unclean election, each with the elected leader and the offset
     /// of the election in the metadata log.
     unclean: BTreeMap<TopicPartition, (BrokerId, Offset)>,
+    /// What the latest disk fault did to the stored data.
+    pub(super) damage: Damage,
+}
+
+/// What a disk fault does to the data that a node has stored.
+#[derive(Copy, Clone, Default, Debug)]
+pub(crate) enum Damage {
+    /// A file is corrupted or deleted.
+    #[default]
+    File,
+    /// The whole disk is replaced by an empty one.
+    EmptyDisk,
+    /// The disk of one log directory is replaced by an empty one.
+    EmptyDirectory,
 }
 
 impl News {

@@ -23,7 +23,7 @@ use super::kept::{Kept, Source};
 use super::lanes::Lanes;
 use super::lines::{LineContext, Wording};
 use super::names::Names;
-use super::news::News;
+use super::news::{Damage, News};
 use super::repeats::{Kind, RepeatSummary, Repeats};
 use super::replicas::{self, Replicas};
 use super::tables::Tables;
@@ -244,6 +244,11 @@ impl Recorder {
         if self.on {
             self.replicas.damaged(node, partition, offset);
         }
+    }
+
+    /// Stores what the disk fault that is about to be recorded does to the stored data.
+    pub(crate) fn describe_damage(&mut self, damage: Damage) {
+        self.news.damage = damage;
     }
 
     /// Returns whether the periodic check for blocked clients is due. The check reports long client waits in the story.

@@ -7,7 +7,12 @@
 //! - a cut network link, or a message held in the network
 //! - a partition with no eligible leader
 //! - a stopped leader whose session has not expired yet
+//! - a metadata quorum without a majority, which also gets a line of its own
+//!
+//! This file covers waits for one response, leader or coordinator. [`super::stalls`] covers the others.
 
+use super::majority::{QuorumState, is_cut};
+use super::stalls::Stalls;
 use super::unowned::unowned;
 use crate::base::facts::Wait;
 use crate::base::nodes::{Nodes, Process, Status};
@@ -15,15 +20,16 @@ use crate::engine::net::Network;
 use crate::observers::checkers::excuse::known_brokers;
 use kafka::client::Awaited;
 use kafka::consumer::member::Member;
-use kafka::group::metadata::Member as GroupMember;
+use kafka::group::metadata::DelayedJoin;
 use kafka::group::{OFFSETS_TOPIC, partition_for};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
+use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
 
 /// A client's wait is printed only if it lasts at least this long.
-const LONG: Micros = Micros(3_000_000);
+pub(super) const LONG: Micros = Micros(3_000_000);
 const NETWORK_CUT: &str = "the network between the two nodes is cut";
 
 /// The interval at which the simulator checks what each client is waiting for.
@@ -37,6 +43,9 @@ pub(super) struct Waits {
     /// Tracks how long a consumer group has left partitions of a subscribed topic unassigned. The key is the first
     /// group member that subscribes to the topic, and the topic.
     unowned: BTreeMap<(NodeId, Topic), Since>,
+    stalls: Stalls,
+    /// Tracks how long the metadata quorum has had no majority.
+    without_majority: Option<Since>,
 }
 
 #[derive(Clone, Debug)]
@@ -57,7 +66,8 @@ impl Waits {
         let now = nodes.now;
         self.due = now + PERIOD;
         let before = std::mem::take(&mut self.since);
-        let mut long = Vec::new();
+        let quorum = QuorumState::of(nodes, network);
+        let mut long = Vec::from_iter(self.missing_majority(nodes, quorum.as_ref()));
         for index in 0..nodes.slots.len() {
             let client = NodeId(index as u16);
             let slot = nodes.slot(client);
@@ -65,9 +75,11 @@ impl Waits {
                 _ if slot.status != Status::Up => continue,
                 Process::Producer(producer) => producer.awaits(),
                 Process::Consumer(consumer) => consumer.awaits(),
+                Process::Operator(_) => Vec::new(),
                 _ => continue,
             };
-            let context = WaitContext { nodes, network, client };
+            let context = WaitContext { nodes, network, quorum: quorum.as_ref(), client };
+            let (mut is_explained, mut silent) = (false, Vec::new());
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, reported: None });
@@ -83,8 +95,17 @@ impl Waits {
                     since.reported = Some(wait.why.clone());
                     long.push((client, wait));
                 }
+                is_explained |= since.reported.is_some();
+                if let Awaited::Answer { from, .. } = awaited
+                    && since.began < now
+                {
+                    silent.push(from);
+                }
                 self.since.insert(key, since);
             }
+            long.extend(
+                self.stalls.update(&context, is_explained, &silent).into_iter().map(|wait| (client, wait)),
+            );
         }
         let before = std::mem::take(&mut self.unowned);
         for (client, topic, wait) in unowned(nodes) {
@@ -96,14 +117,37 @@ impl Waits {
             }
             self.unowned.insert((client, topic), since);
         }
+        self.stalls.forget_ended(now);
         long
+    }
+
+    /// Returns the line for a metadata quorum that has had no majority since the previous check, once. The line belongs
+    /// to a running controller, or else to a running broker.
+    fn missing_majority(&mut self, nodes: &Nodes, quorum: Option<&QuorumState>) -> Option<(NodeId, Wait)> {
+        let Some(QuorumState::NoMajority(why)) = quorum else {
+            self.without_majority = None;
+            return None;
+        };
+        let since = self.without_majority.get_or_insert(Since { began: nodes.now, reported: None });
+        if since.began == nodes.now || since.reported.is_some() {
+            return None;
+        }
+        let mut servers =
+            nodes.controllers().map(|(node, _)| node).chain(nodes.brokers().map(|(node, _)| node));
+        let node = servers.find(|node| nodes.slot(*node).status == Status::Up)?;
+        since.reported = Some(why.clone());
+        let why = format!("it has NO MAJORITY ({why}), so no leader or ISR can change");
+        Some((node, Wait { what: "the metadata quorum".to_owned(), partition: None, why }))
     }
 }
 
-struct WaitContext<'a> {
-    nodes: &'a Nodes,
+/// The state in which the causes of one client's waits are looked for.
+pub(super) struct WaitContext<'a> {
+    pub nodes: &'a Nodes,
     network: &'a Network,
-    client: NodeId,
+    /// The state of the metadata quorum. `None` with ZooKeeper.
+    pub quorum: Option<&'a QuorumState>,
+    pub client: NodeId,
 }
 
 impl WaitContext<'_> {
@@ -113,7 +157,9 @@ impl WaitContext<'_> {
         match awaited {
             Awaited::Answer { from, written, .. } => {
                 let why = self.no_response_reason(from).or_else(|| match written {
-                    Some(partition) => self.missing_member(from, partition),
+                    Some(partition) => {
+                        self.missing_member(from, partition).or_else(|| self.slow_broker(from, partition))
+                    }
                     None => self.late_member(from),
                 })?;
                 let broker = self.nodes.name(from);
@@ -169,7 +215,7 @@ impl WaitContext<'_> {
     }
 
     /// Returns the reason why `peer` does not respond, if one is known.
-    fn no_response_reason(&self, peer: NodeId) -> Option<String> {
+    pub(super) fn no_response_reason(&self, peer: NodeId) -> Option<String> {
         let is_held = |connection: &&crate::engine::net::connection::Connection| {
             let ends = (connection.opener, connection.acceptor) == (self.client, peer);
             ends && connection
@@ -193,21 +239,49 @@ impl WaitContext<'_> {
     }
 
     fn is_cut(&self, peer: NodeId) -> bool {
-        let links = &self.network.links;
-        links.is_cut(self.client, peer) || links.is_cut(peer, self.client)
+        is_cut(self.network, self.client, peer)
     }
 
-    /// If a running leader cannot acknowledge a write because an ISR member is down or paused, returns a description of
-    /// that reason.
-    fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
+    /// If a running leader cannot commit a write because an ISR member is down, paused or cut off, returns a description
+    /// of that reason.
+    pub(super) fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let missing = state.isr.iter().find_map(|member| {
             let node = self.nodes.broker_node(*member).filter(|node| *node != leader)?;
-            Some((node, self.absence(node)?))
+            let cut_off = is_cut(self.network, node, leader).then_some("cut off from the leader");
+            Some((node, self.absence(node).or(cut_off)?))
         });
-        let (node, down_or_paused) = missing?;
+        let (node, absence) = missing?;
         let broker = self.nodes.name(node);
-        Some(format!("ISR member {broker} is {down_or_paused}"))
+        Some(format!("ISR member {broker} is {absence}"))
+    }
+
+    /// Describes how far a Produce request has got on a running broker whose ISR members all run.
+    fn slow_broker(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
+        let broker = self.nodes.broker(leader)?;
+        let is_delayed = broker.delayed_operations(ApiKey::Produce).is_some_and(|count| count > 0);
+        let behind = broker.replica(partition).filter(|_| is_delayed).and_then(|view| {
+            let mut members =
+                view.followers.iter().filter(|follower| view.maximal_isr.contains(&follower.broker));
+            self.nodes.broker_node(members.find(|follower| follower.log_end < view.log.end_offset())?.broker)
+        });
+        Some(match behind {
+            Some(follower) => {
+                format!("ISR member {broker} has not fetched all records", broker = self.nodes.name(follower))
+            }
+            None => "the broker is running, but its response has not arrived".to_owned(),
+        })
+    }
+
+    /// Returns why no controller can change a partition's leader at present, if that is so.
+    pub(super) fn no_controller(&self) -> Option<&'static str> {
+        match self.quorum {
+            Some(QuorumState::Working(_)) => None,
+            Some(QuorumState::Electing) => Some("the metadata quorum has no active controller"),
+            Some(QuorumState::NoMajority(_)) => Some("the metadata quorum has no majority"),
+            None if self.absence(NodeId::ZOOKEEPER).is_some() => Some("ZooKeeper is paused"),
+            None => None,
+        }
     }
 
     /// Returns "down" or "paused" for a broker that is not running.
@@ -220,7 +294,7 @@ impl WaitContext<'_> {
     }
 
     /// Returns the reason why a partition has no running leader, if one is known.
-    fn leaderless(&self, partition: TopicPartition) -> Option<String> {
+    pub(super) fn leaderless(&self, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let node = |broker: BrokerId| self.nodes.broker_node(broker);
         let is_absent = |broker: &BrokerId| node(*broker).is_some_and(|node| self.absence(node).is_some());
@@ -232,11 +306,28 @@ impl WaitContext<'_> {
             } else {
                 format!("every member of the ISR {{{members}}} is down, and no other replica is eligible")
             };
-            return state.isr.iter().all(is_absent).then_some(why);
+            if state.isr.iter().all(is_absent) {
+                return Some(why);
+            }
+            let is_registered = |broker: &BrokerId| self.nodes.control_plane().is_registered(*broker);
+            return match self.no_controller() {
+                Some(why) => Some(format!("none can be elected, because {why}")),
+                None if state.isr.iter().any(is_registered) => None,
+                None => Some(format!(
+                    "no member of the ISR {{{members}}} has a session, and no other replica is eligible"
+                )),
+            };
         }
         let leader = node(state.leader)?;
         let (broker, down_or_paused) = (self.nodes.name(leader), self.absence(leader)?);
-        Some(format!("{broker} is {down_or_paused}, but remains the leader until its session expires"))
+        let remains = match self.no_controller() {
+            Some(why) => format!("while {why}"),
+            None if self.nodes.control_plane().is_registered(state.leader) => {
+                "until its session expires".to_owned()
+            }
+            None => "until a controller handles the end of its session".to_owned(),
+        };
+        Some(format!("{broker} is {down_or_paused}, but remains the leader {remains}"))
     }
 
     /// Returns the leader of a partition if it is running but this client cannot reach it.
@@ -268,16 +359,43 @@ impl WaitContext<'_> {
         }
     }
 
-    /// If a running coordinator delays its JoinGroup response because another member has not rejoined yet, returns a
-    /// description of that reason.
+    /// If a running coordinator delays its JoinGroup or SyncGroup response to this member, returns the reason.
     fn late_member(&self, coordinator: NodeId) -> Option<String> {
         let own = &self.member()?.membership;
         let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
-        let waits = |member: &&GroupMember| member.joins.is_some();
-        group.members.iter().filter(waits).find(|member| member.client == *own.client())?;
-        let late = group.members.iter().find(|member| !waits(member))?;
-        let group_member = &late.client;
-        Some(format!("{group_member} has not joined the rebalance"))
+        let listed =
+            group.members.iter().find(|member| member.client == *own.client() && member.is_waiting())?;
+        if listed.syncs.is_some() {
+            let leader = group.members.iter().find(|member| group.is_leader(&member.id))?;
+            if leader.syncs.is_none() {
+                return Some(format!(
+                    "the group leader {leader} has not sent the assignment",
+                    leader = leader.client
+                ));
+            }
+            let partition = self.coordinator_partition(OFFSETS_TOPIC, own.group())?;
+            let why = self.missing_member(coordinator, partition)?;
+            return Some(format!("the assignment is not committed in {partition}: {why}"));
+        }
+        match (group.members.iter().find(|member| member.joins.is_none()), group.join?) {
+            (Some(late), _) => Some(format!("{member} has not joined the rebalance", member = late.client)),
+            // The default delay is as long as `LONG`, and needs no line.
+            (None, DelayedJoin::Initial { at, .. }) => (at > self.nodes.now + PERIOD).then(|| {
+                "the coordinator waits for more members (group.initial.rebalance.delay.ms)".to_owned()
+            }),
+            (None, DelayedJoin::Rebalance { .. }) => (!group.pending.is_empty())
+                .then(|| "a new member has received its member id, but has not joined with it".to_owned()),
+        }
+    }
+
+    /// Returns the partition of an internal topic that a group id or transactional id maps to, if the topic exists.
+    pub(super) fn coordinator_partition(&self, topic: &str, id: &str) -> Option<TopicPartition> {
+        let topic = Topic::new(topic);
+        let exists = |partition: &i32| {
+            !self.nodes.control_plane().assignment(TopicPartition { topic, partition: *partition }).is_empty()
+        };
+        let count = (0..).take_while(exists).last()? + 1;
+        Some(TopicPartition { topic, partition: partition_for(id, count) })
     }
 
     fn no_coordinator(&self) -> Option<String> {
@@ -286,15 +404,14 @@ impl WaitContext<'_> {
             Process::Producer(producer) => (TRANSACTION_STATE_TOPIC, producer.transactional_id()?),
             _ => return None,
         };
-        let all = self.nodes.control_plane().partitions();
-        let all: Vec<_> = all.iter().filter(|partition| partition.topic.name() == topic).collect();
-        let own = partition_for(&name, all.len() as i32);
-        let partition = all.into_iter().find(|partition| partition.partition == own)?;
-        if let Some(coordinator) = self.unreachable_leader(*partition) {
+        let Some(partition) = self.coordinator_partition(topic, &name) else {
+            return Some(format!("the topic {topic} does not exist"));
+        };
+        if let Some(coordinator) = self.unreachable_leader(partition) {
             let broker = self.nodes.name(coordinator);
             return Some(format!("the coordinator is {broker}, and {NETWORK_CUT}"));
         }
-        let reason = self.leaderless(*partition)?;
+        let reason = self.leaderless(partition)?;
         Some(format!("{partition} has no leader: {reason}"))
     }
 
