@@ -139,7 +139,8 @@ impl PartitionLog {
             if count > self.closed.len() {
                 self.roll(self.end, None, now, disk)?;
             }
-            self.require_files(&self.closed[..count], "", disk)?;
+            // Kafka raises the log start offset first, so a segment counts as deleted although a file has vanished.
+            let has_files = self.require_files(&self.closed[..count], "", disk);
             for segment in Arc::make_mut(&mut self.closed).drain(..count).collect::<Vec<_>>() {
                 self.mark_deleted(&segment, now, disk)?;
             }
@@ -153,6 +154,7 @@ impl PartitionLog {
                 previous_size,
                 largest_timestamp,
             });
+            has_files?;
         }
         Ok(deleted)
     }

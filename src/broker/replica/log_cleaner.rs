@@ -6,8 +6,8 @@
 //! 4. If no log needed compaction, it sleeps for `log.cleaner.backoff.ms`.
 //!
 //! A disk error fails the log directory. A batch that cannot be decoded, or that does not fit into the cleaner's buffer
-//! (rule `cleaner-buffer`), ends the cleaner's thread or makes the partition uncleanable until the broker restarts (rule
-//! `cleaner-failure`).
+//! (rule `cleaner-buffer`), ends the cleaner's thread or makes the partition uncleanable until the broker restarts
+//! (rule `cleaner-failure`).
 //!
 //! The cleaner has no timer while no log has anything that it could delete, so that an idle cluster costs nothing.
 //!

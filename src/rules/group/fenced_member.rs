@@ -7,10 +7,11 @@ use crate::era::Release;
 rule! {
     /// What a static member does when the coordinator rejects its heartbeat with FENCED_INSTANCE_ID.
     FencedMember("fenced-member", Members) {
-        /// The member keeps its generation and its partitions. If its application polls again, both processes read them.
+        /// The member keeps its generation and its partitions. If its application polls again, both processes read
+        /// them.
         KeepsGeneration("keeps-generation", "before KAFKA-9823", [(Release::FIRST, Release::new(2, 6, 0))]),
-        /// The member loses its generation and its partitions. If its application polls again, it rejoins and fences the
-        /// other process. The member ignores the error if it belongs to an earlier generation.
+        /// The member loses its generation and its partitions. If its application polls again, it rejoins and fences
+        /// the other process. The member ignores the error if it belongs to an earlier generation.
         ResetsGeneration("resets-generation", "KAFKA-9823", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }

@@ -72,8 +72,8 @@ struct Seen {
 pub(super) struct Stalls(BTreeMap<(NodeId, Need, Option<TopicPartition>), Seen>);
 
 impl Stalls {
-    /// Checks one client, and returns the stalls to print now. `is_explained` says that a line already explains a current
-    /// wait of the client. `silent` has the brokers that have not responded to it since the previous check.
+    /// Checks one client, and returns the stalls to print now. `is_explained` says that a line already explains a
+    /// current wait of the client. `silent` has the brokers that have not responded to it since the previous check.
     pub fn update(&mut self, context: &WaitContext<'_>, is_explained: bool, silent: &[NodeId]) -> Vec<Wait> {
         let now = context.nodes.now;
         let (mut printed, mut due) = (Vec::new(), Vec::new());
@@ -220,7 +220,7 @@ impl WaitContext<'_> {
         )
     }
 
-    /// Names the transaction in which a producer id has records or offsets without a marker, and says what state it has.
+    /// Names the transaction in which a producer id has records or offsets without a marker, with its state.
     fn transaction_of(&self, producer: i64) -> String {
         let coordinators = self.nodes.brokers().filter_map(|(_, broker)| broker.transactions());
         let known = coordinators.flat_map(|coordinator| coordinator.transactions());

@@ -242,8 +242,8 @@ impl WaitContext<'_> {
         is_cut(self.network, self.client, peer)
     }
 
-    /// If a running leader cannot commit a write because an ISR member is down, paused or cut off, returns a description
-    /// of that reason.
+    /// If a running leader cannot commit a write because an ISR member is down, paused or cut off, returns that
+    /// reason.
     pub(super) fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let missing = state.isr.iter().find_map(|member| {
