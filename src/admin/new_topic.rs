@@ -32,6 +32,32 @@ pub(crate) fn check_null_settings(topic: &NewTopic, era: &Era) -> Result<(), Ope
     refuse(*error, format!("Null value not supported for topic configs: {}", topic.null_settings.join(",")))
 }
 
+/// Rejects a topic that has both counts and an assignment.
+fn check_single_placement(topic: &NewTopic) -> Result<(), OperatorError> {
+    if topic.assignment.is_empty() || (topic.partitions, topic.replication_factor) == (-1, -1) {
+        return Ok(());
+    }
+    let message = "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at \
+                   the same time.";
+    refuse(KafkaError::InvalidRequest, message)
+}
+
+/// Makes the checks that come before that of the topic's name with ZooKeeper, in a cluster of this many brokers. The
+/// defaults of the counts are taken to be valid.
+#[cfg(feature = "wire")]
+pub(crate) fn check_before_name(topic: &NewTopic, brokers: usize, era: &Era) -> Result<(), OperatorError> {
+    check_null_settings(topic, era)?;
+    check_single_placement(topic)?;
+    let count = |given: i32| if given == -1 { 1 } else { given };
+    super::placement::check_counts(
+        count(topic.partitions),
+        count(topic.replication_factor.into()),
+        brokers,
+        era,
+    )
+    .map(drop)
+}
+
 /// Returns the placement that a request asks for, with the defaults of `config` filled in.
 ///
 /// Partition numbers must be consecutive in every release, although Kafka accepts gaps up to 2.2.
@@ -51,11 +77,7 @@ pub(crate) fn placement(
         }
         return Ok(Placement::Counted { partitions, replication_factor });
     }
-    if (partitions, replication_factor) != (-1, -1) {
-        let message = "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be \
-                       used at the same time.";
-        return refuse(KafkaError::InvalidRequest, message);
-    }
+    check_single_placement(topic)?;
     if assignment.keys().copied().ne(0..assignment.len() as i32) {
         let message = "partitions should be a consecutive 0-based integer sequence";
         return refuse(KafkaError::InvalidReplicaAssignment, message);

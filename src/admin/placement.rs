@@ -55,6 +55,29 @@ fn refusal(era: &Era, error: KafkaError, text: &str) -> OperatorError {
     OperatorError { error, message }
 }
 
+/// Checks that `available` brokers can hold new partitions, and returns the replication factor.
+pub(crate) fn check_counts(
+    partitions: i32,
+    replication_factor: i32,
+    available: usize,
+    era: &Era,
+) -> Result<usize, OperatorError> {
+    if partitions <= 0 {
+        let text = "Number of partitions must be larger than 0";
+        return Err(refusal(era, KafkaError::InvalidPartitions, text));
+    }
+    if replication_factor <= 0 {
+        let text = "Replication factor must be larger than 0";
+        return Err(refusal(era, KafkaError::InvalidReplicationFactor, text));
+    }
+    let replicas = replication_factor as usize;
+    if replicas > available {
+        let text = format!("Replication factor: {replicas} larger than available brokers: {available}");
+        return Err(refusal(era, KafkaError::InvalidReplicationFactor, &text));
+    }
+    Ok(replicas)
+}
+
 /// Assigns replicas to brokers for new partitions. `partitions` is the number of new partitions, and they are numbered
 /// from `first_partition`. Each partition gets `replication_factor` replicas.
 ///
@@ -69,20 +92,7 @@ pub fn assign_replicas(
     mut start: Start<'_>,
     era: &Era,
 ) -> Result<BTreeMap<i32, Vec<BrokerId>>, OperatorError> {
-    if partitions <= 0 {
-        let text = "Number of partitions must be larger than 0";
-        return Err(refusal(era, KafkaError::InvalidPartitions, text));
-    }
-    if replication_factor <= 0 {
-        let text = "Replication factor must be larger than 0";
-        return Err(refusal(era, KafkaError::InvalidReplicationFactor, text));
-    }
-    let replicas = replication_factor as usize;
-    if replicas > brokers.len() {
-        let available = brokers.len();
-        let text = format!("Replication factor: {replicas} larger than available brokers: {available}");
-        return Err(refusal(era, KafkaError::InvalidReplicationFactor, &text));
-    }
+    let replicas = check_counts(partitions, replication_factor, brokers.len(), era)?;
     let with_rack = brokers.iter().filter(|broker| broker.rack.is_some()).count();
     if with_rack > 0 && with_rack < brokers.len() {
         let text = "Not all brokers have rack information for replica rack aware assignment";

@@ -111,7 +111,7 @@ pub(super) fn shown(partition: TopicPartition, era: &Era) -> String {
 }
 
 /// Joins items into one string, with `separator` between them.
-pub(super) fn listed<T: ToString>(items: impl IntoIterator<Item = T>, separator: &str) -> String {
+pub(crate) fn listed<T: ToString>(items: impl IntoIterator<Item = T>, separator: &str) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<String>>().join(separator)
 }
 

@@ -13,6 +13,7 @@ use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::reassignment::ReassignmentStep;
 use super::{KafkaController, PartitionStep, PendingResponse, Step};
+use crate::admin::tool::listed;
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
@@ -168,18 +169,25 @@ impl KafkaController {
     /// Validates the target replicas of a new reassignment (`validateReplicas`).
     fn validate_target(&self, partition: TopicPartition, target: &[BrokerId]) -> Result<(), OperatorError> {
         let invalid = |message: String| refuse(KafkaError::InvalidReplicaAssignment, message);
-        let mut seen = BTreeSet::new();
+        let buffer = |replicas: &[BrokerId]| format!("ArrayBuffer({})", listed(replicas, ", "));
         if target.is_empty() {
             return invalid("Empty replica list specified in partition reassignment.".to_owned());
-        } else if let Some(replica) = target.iter().find(|replica| !seen.insert(**replica)) {
+        } else if target.iter().collect::<BTreeSet<_>>().len() < target.len() {
             return invalid(format!(
-                "Duplicate replica id in partition reassignment replica list: {replica}"
+                "Duplicate replica ids in partition reassignment replica list: {}",
+                buffer(target)
             ));
+        } else if target.iter().any(|replica| replica.0 < 0) {
+            return invalid(format!("Invalid broker id in replica list: {}", buffer(target)));
         }
         let current = self.context.assignments.get(&partition);
         let moving = self.era.rules.reassignment.moving(&current.cloned().unwrap_or_default(), target);
-        if let Some(replica) = moving.adding.iter().find(|replica| !self.context.is_live(**replica)) {
-            return invalid(format!("Replica assignment has a broker that is not alive: {replica}"));
+        if !moving.adding.iter().all(|replica| self.context.is_live(*replica)) {
+            return invalid(format!(
+                "Replica assignment has brokers that are not alive. Replica list: {}, live broker list: Set({})",
+                buffer(&moving.adding),
+                listed(self.context.live(), ", ")
+            ));
         }
         if current.is_none() || self.context.is_queued_for_deletion(partition.topic) {
             return refuse(KafkaError::UnknownTopicOrPartition, "The partition does not exist.");

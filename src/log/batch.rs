@@ -129,6 +129,7 @@ enum Validity {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum RejectedBy {
     /// The request handler, on any broker that knows the partition.
+    #[cfg_attr(not(feature = "wire"), expect(dead_code, reason = "only real clients send such records"))]
     Handler,
     /// The leader, before it checks the size of the records.
     Leader,

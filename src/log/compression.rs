@@ -212,7 +212,7 @@ fn decompress_gzip(mut bytes: &[u8], limit: usize) -> Result<Vec<u8>, Decompress
 }
 
 /// Decompresses an LZ4 frame as Kafka's `Lz4BlockInputStream` does. Unlike the LZ4 libraries, it requires independent
-/// blocks and an end mark, verifies neither the size nor the checksum of the content, and ignores what follows the frame.
+/// blocks and an end mark, verifies neither the size nor the checksum of the content, and ignores later bytes.
 fn decompress_lz4(mut bytes: &[u8], limit: usize) -> Result<Vec<u8>, DecompressError> {
     const MAGIC: u32 = 0x184D_2204;
     const VERSION_1_WITH_INDEPENDENT_BLOCKS: u8 = 0x60;

@@ -57,7 +57,7 @@ pub use client_records::ClientRecords;
 pub(crate) use future::CopyError;
 pub use retention::{DeletedSegments, RetentionLimit};
 pub use validation::InvalidRecords;
-#[cfg(any(test, feature = "wire"))]
+#[cfg(feature = "wire")]
 pub(crate) use validation::RecordDefect;
 #[doc(hidden)]
 pub use validation::RecordRequirements;

@@ -70,8 +70,8 @@ impl PartitionLog {
         if info.last_offset >= limit || opens_a_segment { 0 } else { left.min(u64::from(info.size)) }
     }
 
-    /// Returns an offset above all batches within `size` bytes of the batch that contains `from`: that of the next entry
-    /// in the offset index, or else the end of the segment (`LogSegment.fetchUpperBoundOffset`).
+    /// Returns an offset above all batches within `size` bytes of the batch that contains `from`: that of the next
+    /// entry in the offset index, or else the end of the segment (`LogSegment.fetchUpperBoundOffset`).
     pub(crate) fn upper_bound_of_read(&self, from: Offset, size: u64, disk: &mut dyn Disk) -> Offset {
         let first = self.batches.find(from);
         let Some(info) = self.batches.infos().get(first) else { return self.end };

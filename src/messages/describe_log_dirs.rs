@@ -52,7 +52,10 @@ pub struct DescribedLogDir {
     /// Whether the directory gets no new replicas (`cordoned.log.dirs`).
     pub is_cordoned: bool,
     /// The size of the directory's volume, unless the directory is offline.
-    pub(crate) space: Option<Space>,
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub space: Option<Space>,
 }
 
 /// A DescribeLogDirs response.

@@ -366,7 +366,8 @@ impl QuorumController {
                 }
                 if change.isr.is_empty() {
                     let message = format!(
-                        "Unable to revert partition assignment for {topic}:{number} because it would require an unclean leader election."
+                        "Unable to revert partition assignment for {topic}:{number} because it would require an \
+                         unclean leader election."
                     );
                     return refuse(KafkaError::InvalidReplicaAssignment, message);
                 }

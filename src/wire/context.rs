@@ -114,6 +114,11 @@ impl Context<'_> {
         address.map_or((Arc::default(), -1), |(host, port)| (host.clone(), i32::from(*port)))
     }
 
+    /// Returns the number of brokers in the cluster, whether or not they run.
+    pub fn broker_count(&self) -> usize {
+        self.cluster.addresses.len()
+    }
+
     /// Remembers the rack that a response gives for a broker.
     pub fn learn_rack(&mut self, broker: BrokerId, rack: Option<Arc<str>>) {
         self.cluster.racks.insert(broker, rack);

@@ -363,8 +363,8 @@ impl ReplicaManager {
         FetchResponse { cut_off, codes, withheld, ..FetchResponse::of(partitions) }.for_version(fetch.version)
     }
 
-    /// Returns the aborted transactions that Kafka lists for a read of `bytes` bytes. Kafka does not decode the batches,
-    /// so the list also has the transactions that start before the next entry of the offset index.
+    /// Returns the aborted transactions that Kafka lists for a read of `bytes` bytes. Kafka does not decode the
+    /// batches, so the list also has the transactions that start before the next entry of the offset index.
     fn aborted_up_to_index_entry(
         &self,
         requested: &FetchPartition,

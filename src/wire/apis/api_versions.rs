@@ -1,7 +1,9 @@
 //! ApiVersions: the APIs that this module translates, and the broker's features.
 
 use super::{Translation, offered};
+use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
+use crate::ids::Offset;
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::ApiKey;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
@@ -14,6 +16,9 @@ use std::ops::RangeInclusive;
 const HAS_LEVEL_ZERO: i16 = 4;
 /// The first version in which a client can name the cluster and the broker that it expects to be connected to.
 const NAMES_BROKER: i16 = 5;
+
+/// The releases that keep features in ZooKeeper (KIP-584). None is ever finalized there, so their epoch stays 0.
+const HAS_FEATURE_ZNODE: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let names = ["ClientSoftwareName", "ClientSoftwareVersion"].map(|name| request.str(name));
@@ -57,10 +62,12 @@ fn respond(response: ApiVersionsResponse, context: &mut Context<'_>) -> Struct {
     let finalized = response.finalized_features.into_iter().filter(|(_, level)| *level > 0);
     let finalized =
         finalized.map(|(name, level)| fields! { Name: name, MinVersionLevel: level, MaxVersionLevel: level });
+    let of_znode =
+        (context.has_zookeeper() && context.release.is_in(HAS_FEATURE_ZNODE)).then_some(Offset::ZERO);
     fields! {
         ApiKeys: apis,
         SupportedFeatures: supported.collect::<Vec<_>>(),
-        FinalizedFeaturesEpoch: response.finalized_features_epoch,
+        FinalizedFeaturesEpoch: response.finalized_features_epoch.or(of_znode),
         FinalizedFeatures: finalized.collect::<Vec<_>>(),
     }
 }

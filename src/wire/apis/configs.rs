@@ -40,8 +40,9 @@ const DELETE: i8 = 1;
 /// small request cannot cause a very large response.
 const MOST_REPEATS: usize = 100;
 
-/// The releases in which a DescribeConfigs result without an exception has an empty message instead of null.
-const HAS_EMPTY_MESSAGE: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
+/// The releases that leave two fields of a DescribeConfigs response at the defaults of the schema: the message of a
+/// result without an exception is empty instead of null, and `IsDefault` of version 0 is false.
+const LEAVES_DEFAULTS: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
 /// The releases that, with ZooKeeper, look for the topic to alter before they validate its name.
 const FINDS_TOPIC_FIRST: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
 /// The releases in which the receiving broker checks a request to alter configs (`ConfigAdminManager`).
@@ -72,7 +73,7 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     Ok(Translation::one(described, move |response: DescribeConfigsResponse, context| {
         let mut described = response.results.into_iter();
         let results = checked.into_iter().map(|(key, checked)| {
-            let empty = context.release.is_in(HAS_EMPTY_MESSAGE).then_some("");
+            let empty = context.release.is_in(LEAVES_DEFAULTS).then_some("");
             let named = fields! { ResourceType: key.0, ResourceName: key.1.clone(), ErrorMessage: empty };
             match checked.and_then(|()| described.next().expect("the broker describes each resource")) {
                 Ok(entries) => {
@@ -257,7 +258,7 @@ fn entry(mut entry: ConfigEntry, context: &Context<'_>) -> Struct {
     let synonyms = entry.synonyms.into_iter();
     let synonyms = synonyms.map(|one| fields! { Name: one.name, Value: one.value, Source: one.source as i8 });
     common.and(fields! {
-        IsDefault: entry.source == ConfigSource::Default,
+        IsDefault: entry.source == ConfigSource::Default && !context.release.is_in(LEAVES_DEFAULTS),
         Synonyms: synonyms.collect::<Vec<_>>(),
         ConfigType: entry.config_type as i8,
         Documentation: None::<String>,

@@ -145,6 +145,11 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
     }))
 }
 
+/// Returns the top-level message of a successful response about reassignments.
+fn success_message(context: &Context<'_>) -> Option<&'static str> {
+    context.has_zookeeper().then_some("")
+}
+
 pub(super) fn alter_reassignments(
     request: &Struct,
     context: &mut Context<'_>,
@@ -161,7 +166,10 @@ pub(super) fn alter_reassignments(
         move |response: Result<CompleteAlterPartitionReassignmentsResponse, ApiError>, context| {
             let adjust: fn(_) -> _ =
                 if context.has_zookeeper() { |error| error } else { without_default_message };
-            let message = response.as_ref().err().and_then(|error| error.message.clone());
+            let message = match &response {
+                Ok(_) => success_message(context).map(str::to_owned),
+                Err(error) => error.message.clone(),
+            };
             let partitions =
                 named.write_errors(&RESPONSE, response.map(|response| response.partitions), adjust);
             partitions.and(fields! { AllowReplicationFactorChange: allows_change, ErrorMessage: message })
@@ -176,7 +184,7 @@ pub(super) fn list_reassignments(
     let named = Named::numbers(INDEXES.read_numbers(request, context)?);
     let is_for_all = request.is_null(INDEXES.topics);
     let request = ListPartitionReassignmentsRequest::default();
-    Ok(Translation::one(request, move |response: ListPartitionReassignmentsResponse, _| {
+    Ok(Translation::one(request, move |response: ListPartitionReassignmentsResponse, context| {
         let ongoing = match response.outcome {
             Ok(ongoing) => ongoing.into_iter(),
             Err(error) => return error_fields(Some(error.into())),
@@ -185,7 +193,7 @@ pub(super) fn list_reassignments(
             let fields = fields! { Replicas: one.replicas, AddingReplicas: one.adding, RemovingReplicas: one.removing };
             keyed(one.partition, fields)
         });
-        TOPICS.write(partitions).and(error_fields(None))
+        TOPICS.write(partitions).and(fields! { ErrorMessage: success_message(context) })
     }))
 }
 

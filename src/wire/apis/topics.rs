@@ -5,6 +5,7 @@
 
 use super::configs::config_fields;
 use super::{Translation, default_message, error_fields, topic_id, without_default_message};
+use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
 use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
@@ -117,7 +118,13 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
                     format!("Trial allows at most {MOST_NEW_TOPICS} topics in one CreateTopics request.");
                 return Err(ApiError::new(KafkaError::PolicyViolation, message));
             }
-            validate_topic_name(name, &era)?;
+            let new = new_topic(entry, context);
+            if let Err(illegal) = validate_topic_name(name, &era) {
+                if context.has_zookeeper() {
+                    check_before_name(&new, context.broker_count(), &era)?;
+                }
+                return Err(illegal.into());
+            }
             check_memory(context)?;
             let topic = context.topic(name).map_err(|error| {
                 ApiError::new(
@@ -125,7 +132,7 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
                     format!("Trial allows at most {MOST_TOPIC_NAMES} different topic names."),
                 )
             })?;
-            create.topics.insert(topic, new_topic(entry, context));
+            create.topics.insert(topic, new);
             Ok(topic)
         },
     );
@@ -372,6 +379,18 @@ mod tests {
         let Request::CompleteCreateTopics(sent) = sent else { panic!("{sent:?}") };
         assert_eq!(sent.topics[&Topic::new("null")].null_settings, ["retention.ms"]);
         assert_eq!(sent.topics.len(), 2);
+    }
+
+    #[test]
+    fn with_zookeeper_the_counts_are_checked_before_the_name() {
+        for (has_zookeeper, error) in
+            [(true, KafkaError::InvalidReplicationFactor), (false, KafkaError::InvalidTopic)]
+        {
+            let mut without_brokers = Cluster::default();
+            without_brokers.has_zookeeper = has_zookeeper;
+            let request = fields! { Topics: vec![creatable("a b", Some("1"))] };
+            assert_eq!(time_out(create_topics, request, "Topics", &mut without_brokers).1, [error.code()]);
+        }
     }
 
     #[test]
