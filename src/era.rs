@@ -370,9 +370,12 @@ impl fmt::Display for UnknownRelease {
             }
             WhyUnknown::NotOfItsLine(minor_version, releases) => {
                 let releases = releases.iter().map(Release::to_string).collect::<Vec<_>>().join(", ");
-                write!(f, "Kafka has no release {given}; the releases of {minor_version} are {releases}")
+                write!(
+                    f,
+                    "Trial knows no Kafka release {given}; the releases of {minor_version} are {releases}"
+                )
             }
-            WhyUnknown::NoVersion => write!(f, "Kafka has no release called `{given}`"),
+            WhyUnknown::NoVersion => write!(f, "Trial knows no Kafka release called `{given}`"),
         }
     }
 }
@@ -408,15 +411,15 @@ mod tests {
         assert_eq!(those.collect::<Vec<_>>(), [&Release::new(4, 2, 2)]);
         assert_eq!(Release::range("4.2.9"), None);
         for (given, said) in [
-            ("2.8.3", "Kafka has no release 2.8.3; the releases of 2.8 are 2.8.0, 2.8.1, 2.8.2"),
+            ("2.8.3", "Trial knows no Kafka release 2.8.3; the releases of 2.8 are 2.8.0, 2.8.1, 2.8.2"),
             (
                 "0.10.2.9",
-                "Kafka has no release 0.10.2.9; the releases of 0.10.2 are 0.10.2.0, 0.10.2.1, 0.10.2.2",
+                "Trial knows no Kafka release 0.10.2.9; the releases of 0.10.2 are 0.10.2.0, 0.10.2.1, 0.10.2.2",
             ),
             ("0.10.1", "`0.10.1` is older than the oldest supported release, 0.10.2"),
             ("0.8.2", "`0.8.2` is older than the oldest supported release, 0.10.2"),
-            ("0.10", "Kafka has no release called `0.10`"),
-            ("7.7", "Kafka has no release called `7.7`"),
+            ("0.10", "Trial knows no Kafka release called `0.10`"),
+            ("7.7", "Trial knows no Kafka release called `7.7`"),
         ] {
             assert_eq!(Era::parse(given).unwrap_err().to_string(), said);
         }

@@ -275,7 +275,7 @@ impl BrokerConfig {
             return Err(values.refuse("broker.id", expected));
         }
         if self.num_replica_fetchers == 0 {
-            return Err(values.refuse("num.replica.fetchers", "at least 1 fetcher thread"));
+            return Err(values.not_simulated("num.replica.fetchers", "at least 1 fetcher thread"));
         }
         if let Err(valid) = self.topic_defaults.check_default_retention() {
             let names = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];

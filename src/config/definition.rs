@@ -32,7 +32,11 @@ pub(super) const TRIAL_SETTINGS: [(ConfigKind, &str); 2] = [
 ];
 
 /// Settings that Kafka defines only as dynamic settings (`DynamicConfig`), in the format of the `.tsv` files.
-const DYNAMIC_SETTINGS: [(ConfigKind, &str); 2] = [
+const DYNAMIC_SETTINGS: [(ConfigKind, &str); 3] = [
+    (
+        ConfigKind::Broker,
+        "replica.alter.log.dirs.io.max.bytes.per.second\tLONG\t1.1-: 9223372036854775807\t[0,...]",
+    ),
     (ConfigKind::Broker, "follower.replication.throttled.rate\tLONG\t0.10.2-: 9223372036854775807\t[0,...]"),
     (ConfigKind::Broker, "leader.replication.throttled.rate\tLONG\t0.10.2-: 9223372036854775807\t[0,...]"),
 ];
@@ -87,7 +91,8 @@ enum Validator {
     /// The value must be within an inclusive range, or equal to one special value. The fields are the lower bound, the
     /// upper bound and the special value.
     RangeOr(&'static str, &'static str, &'static str),
-    /// The value must be one of `values`. For a list, each element must be.
+    /// The value must be one of `values`. For a list, each element must be. An entry such as
+    /// `by_duration:PnDTnHnMn.nS` stands for every value with the same text before the colon.
     OneOf { values: Vec<&'static str>, any_case: bool },
     /// The value must not be empty.
     NotEmpty,
@@ -222,10 +227,7 @@ impl Validator {
             Some(list) => (true, list),
             None => (false, text),
         };
-        // Drop `by_duration:PnDTnHnMn.nS` from the valid values that Kafka lists for `auto.offset.reset`, because the
-        // simulator does not support resetting by duration.
-        let values =
-            list.strip_prefix('[')?.strip_suffix(']')?.split(", ").filter(|value| !value.contains(':'));
+        let values = list.strip_prefix('[')?.strip_suffix(']')?.split(", ");
         Some(Validator::OneOf { values: values.collect(), any_case })
     }
 }
@@ -478,9 +480,10 @@ impl Validator {
             }
             Validator::OneOf { values, any_case } => {
                 let is_one = |text: &str| {
-                    values
-                        .iter()
-                        .any(|value| *value == text || (*any_case && value.eq_ignore_ascii_case(text)))
+                    values.iter().any(|value| match (value.split_once(':'), text.split_once(':')) {
+                        (Some((prefix, _)), Some((given, _))) => prefix == given,
+                        _ => *value == text || (*any_case && value.eq_ignore_ascii_case(text)),
+                    })
                 };
                 if kind == ValueType::List {
                     text.is_empty() || text.split(',').all(|part| is_one(part.trim()))

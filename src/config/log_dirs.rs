@@ -46,7 +46,7 @@ impl LogDirsConfig {
         }
         if !are_separate(&paths) {
             let expected = "distinct absolute paths that are not nested, such as `/data/a,/data/b`";
-            return Err(values.refuse(name, expected));
+            return Err(values.not_simulated(name, expected));
         }
         let metadata = match &paths_in(values, METADATA)?[..] {
             [] => Arc::clone(&paths[0]),
@@ -54,7 +54,7 @@ impl LogDirsConfig {
             own @ [path] if are_separate(&[&paths, own].concat()) => Arc::clone(path),
             _ => {
                 let expected = "one of the broker's log directories, or one absolute path outside them";
-                return Err(values.refuse(METADATA, expected));
+                return Err(values.not_simulated(METADATA, expected));
             }
         };
         let cordoned = paths_in(values, CORDONED)?;
@@ -64,7 +64,7 @@ impl LogDirsConfig {
             let log_dirs_setting = name;
             let expected =
                 format!("directories from `{log_dirs_setting}`; cordoning all of them is not simulated");
-            return Err(values.refuse(CORDONED, expected));
+            return Err(values.not_simulated(CORDONED, expected));
         }
         Ok(LogDirsConfig { paths, metadata, cordoned, failure_timeout })
     }

@@ -106,6 +106,13 @@ pub enum ConfigProblem {
         /// A description of the valid values, for example `a whole number of at least 0`.
         expected: String,
     },
+    /// Kafka's definition of the setting allows the value, but the simulation cannot use it.
+    NotSimulated {
+        /// The value that the user gave.
+        given: String,
+        /// A description of the values that the simulation can use.
+        expected: String,
+    },
 }
 
 impl ConfigKind {
@@ -137,6 +144,9 @@ impl fmt::Display for ConfigError {
             }
             ConfigProblem::BadValue { given: given_value, expected: valid_values } => {
                 write!(f, "`{name}` cannot be `{given_value}`: expected {valid_values}")
+            }
+            ConfigProblem::NotSimulated { given, expected } => {
+                write!(f, "Trial does not simulate the value `{given}` of `{name}`: expected {expected}")
             }
         }
     }
@@ -303,6 +313,29 @@ mod tests {
         assert_eq!(blamed(&[("replica.lag.time.max.ms", "300"), ("replica.fetch.wait.max.ms", "100")]), None);
         assert_eq!(blamed(&[("broker.id", "2")]).as_deref(), Some("broker.id"));
         assert_eq!(blamed(&[("broker.id", "1")]), None);
+    }
+
+    #[test]
+    fn a_limit_of_the_simulation_is_told_apart_from_a_value_that_kafka_rejects() {
+        let is_limit = |error: ConfigError| matches!(error.problem, ConfigProblem::NotSimulated { .. });
+        let of_consumer = |release, name, value| {
+            is_limit(ConsumerConfig::new(&era(release), &given(&[(name, value)])).expect_err("refused"))
+        };
+        assert!(of_consumer("4.0", "auto.offset.reset", "by_duration:PT1H"));
+        assert!(!of_consumer("3.9", "auto.offset.reset", "by_duration:PT1H"));
+        assert!(!of_consumer("4.0", "auto.offset.reset", "smallest"));
+        assert!(of_consumer("4.0", "partition.assignment.strategy", "com.example.Assignor"));
+        for (release, name, value, wanted) in [
+            ("3.9", "num.replica.fetchers", "300", true),
+            ("3.9", "num.replica.fetchers", "0", true),
+            ("4.2", "num.replica.fetchers", "0", false),
+            ("3.9", "replica.selector.class", "com.example.Selector", true),
+            ("3.9", "log.dirs", "data1,data2", true),
+            ("3.9", "controller.quorum.fetch.timeout.ms", "0", true),
+            ("3.9", "log.retention.hours", "0", false),
+        ] {
+            assert_eq!(is_limit(broker(release, &[(name, value)]).expect_err("refused")), wanted, "{name}");
+        }
     }
 
     #[test]

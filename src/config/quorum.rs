@@ -40,7 +40,7 @@ impl QuorumTimeouts {
         ] {
             if timeout == Some(Micros::ZERO) {
                 let expected = "a timeout of at least 1 ms, because a quorum cannot work with 0";
-                return Err(values.refuse(name, expected));
+                return Err(values.not_simulated(name, expected));
             }
         }
         Ok(timeouts)

@@ -89,9 +89,11 @@ impl TopicConfig {
         // The simulation also rejects a few values that Kafka fails on only when it uses them.
         let settings: Vec<(String, String)> = settings.clone().into_iter().collect();
         self.with(era, &settings).map(drop).map_err(|ConfigError { name, problem }| match problem {
-            ConfigProblem::BadValue { given, expected } => InvalidTopicConfig::Value(format!(
-                "Invalid value {given} for configuration {name}: expected {expected}"
-            )),
+            ConfigProblem::BadValue { given, expected } | ConfigProblem::NotSimulated { given, expected } => {
+                InvalidTopicConfig::Value(format!(
+                    "Invalid value {given} for configuration {name}: expected {expected}"
+                ))
+            }
             ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => unknown(&name, era),
         })
     }

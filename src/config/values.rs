@@ -132,6 +132,15 @@ impl<'a> Values<'a> {
         }
     }
 
+    /// Builds the error for a value of the named setting that Kafka accepts, but that the simulation cannot use.
+    pub(super) fn not_simulated(&self, name: &str, expected: impl Into<String>) -> ConfigError {
+        let given = self.text_of(name).unwrap_or_default().to_owned();
+        ConfigError {
+            name: name.to_owned(),
+            problem: ConfigProblem::NotSimulated { given, expected: expected.into() },
+        }
+    }
+
     /// Returns the user's value of a setting (the last one, if it is set more than once), or else its default.
     fn text_of(&self, name: &str) -> Option<&str> {
         let given = self.given.iter().rev().find(|(given, _)| given == name).map(|(_, value)| value.trim());
@@ -161,13 +170,24 @@ impl<'a> Values<'a> {
         read(name, text).map(Some).ok_or_else(|| self.refuse(name, expected))
     }
 
+    /// Reads a value like [`Values::read`], for a setting of which the simulation supports fewer values than Kafka.
+    fn read_simulated<T>(
+        &self,
+        names: &[&str],
+        expected: &str,
+        read: impl Fn(&str) -> Option<T>,
+    ) -> Result<Option<T>, ConfigError> {
+        let Some((name, text)) = self.first(names) else { return Ok(None) };
+        read(text).map(Some).ok_or_else(|| self.not_simulated(name, expected))
+    }
+
     pub(super) fn boolean(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
         self.read(names, "`true` or `false`", |_, text| Some(parse_boolean(text)))
     }
 
     /// Reads an integer. A value that is too large for `T` is rejected, and a negative value reads as zero.
     pub(super) fn number<T: TryFrom<i64>>(&self, names: &[&str]) -> Result<Option<T>, ConfigError> {
-        self.read(names, "an integer within the range of this setting", |_, text| {
+        self.read_simulated(names, "a smaller whole number", |text| {
             T::try_from(text.parse::<i64>().ok()?.max(0)).ok()
         })
     }
@@ -267,7 +287,7 @@ impl<'a> Values<'a> {
     }
 
     pub(super) fn offset_reset(&self, names: &[&str]) -> Result<Option<OffsetReset>, ConfigError> {
-        self.read(names, "one of `latest`, `earliest`, `none`", |_, text| match text {
+        self.read_simulated(names, "one of `latest`, `earliest`, `none`", |text| match text {
             "earliest" => Some(OffsetReset::Earliest),
             "latest" => Some(OffsetReset::Latest),
             "none" => Some(OffsetReset::None),
@@ -322,7 +342,7 @@ impl<'a> Values<'a> {
                 SINCE.iter().filter(|(_, _, since)| self.release.is_in(&[(*since, Release::NEXT)]));
             there.find(|(name, ..)| *name == class).map(|(_, assignor, _)| assignor.clone())
         };
-        self.read(names, EXPECTED, |_, text| {
+        self.read_simulated(names, EXPECTED, |text| {
             let classes = text.trim_matches(['[', ']']).split(',').map(str::trim);
             classes.map(known).collect::<Option<Vec<Assignor>>>()
         })
@@ -333,7 +353,7 @@ impl<'a> Values<'a> {
         const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
         const LEADER_SELECTOR: &str = "org.apache.kafka.common.replica.LeaderSelector";
         let expected = format!("the class `{RACK_AWARE_SELECTOR}` or `{LEADER_SELECTOR}`");
-        self.read(names, &expected, |_, text| match text {
+        self.read_simulated(names, &expected, |text| match text {
             RACK_AWARE_SELECTOR => Some(true),
             LEADER_SELECTOR => Some(false),
             _ => None,

@@ -229,7 +229,7 @@ fn bad_input_is_one_error_and_nothing_is_lost() {
         for (arguments, expected) in [
             (vec![cut.as_str()], "the file ends too early"),
             (vec![path.as_str(), "--era", "2.8"], "this run does not fail: no property"),
-            (vec![path.as_str(), "--era", "7.7"], "Kafka has no release called"),
+            (vec![path.as_str(), "--era", "7.7"], "Trial knows no Kafka release called"),
             (vec![path.as_str(), "--property", "acked-durabel"], "did you mean `acked-durable`?"),
             (vec![path.as_str(), "--property", "bounds"], "this run does not have the failure bounds"),
         ] {

@@ -92,7 +92,7 @@ fn a_range_accepts_release_lines_and_rejects_bad_releases() {
     let lines = said(&["eras", "3.9..3.9.2"]);
     assert!(lines.contains("has no known differences in behaviour"), "{lines}");
     for (arguments, expected) in [
-        (vec!["eras", "2.8.9..3.9"], "Kafka has no release 2.8.9"),
+        (vec!["eras", "2.8.9..3.9"], "Trial knows no Kafka release 2.8.9"),
         (vec!["eras", "2.8..nine"], "nine"),
         (vec!["eras", "truncation", "--format", "json"], "apply only to an upgrade report"),
     ] {

@@ -75,7 +75,7 @@ pub struct Deployed {
 
 /// Why a change is not possible.
 pub enum Refused {
-    /// Kafka rejects a setting of this kind in this release.
+    /// A setting of this kind is invalid in this release, or Trial does not simulate its value.
     Setting(ConfigKind, Box<Era>, ConfigError),
     Other(Found),
 }
@@ -133,9 +133,7 @@ impl Start<'_> {
         }
         let id = BrokerId(Controllers::id(node).or(broker_id(node)).expect("a server's name has its id"));
         let config = Box::new(BrokerConfig::new(era, id, settings)?);
-        let is_combined = has_quorum(self.scenario, self.era)
-            && self.scenario.cluster.controllers == Some(Controllers::Combined)
-            && self.names.brokers.iter().any(|broker| broker.name == node);
+        let is_combined = has_quorum(self.scenario, self.era) && self.scenario.cluster.is_combined(node);
         Ok(match Controllers::id(node) {
             Some(_) => NodeKind::Controller(id, config),
             None if is_combined => NodeKind::Combined(config),
@@ -148,14 +146,10 @@ impl Deployments {
     fn of(&self, start: Start<'_>, node: &str) -> Deployment {
         self.0.get(node).cloned().unwrap_or_else(|| {
             let era = of_node(start.scenario, start.era, node);
-            let mut settings = match start.names.client(node) {
+            let settings = match start.names.client(node) {
                 Some(client) => client_settings(client),
                 None => of_broker(start.scenario, &era, node),
             };
-            if Controllers::id(node).is_some() {
-                let is_known = |name: &str| config::default_of(ConfigKind::Broker, &era, name).is_some();
-                settings.retain(|(name, _)| name != "broker.id" && is_known(name));
-            }
             Deployment { era, settings }
         })
     }
@@ -213,7 +207,8 @@ impl Deployments {
         let (names, is_client) = (start.names, start.names.client(node).is_some());
         let uses_kraft = has_quorum(start.scenario, start.era);
         if !is_client && uses_kraft && MetadataVersion::supported_by(new.release).is_none() {
-            let problem = Problem::new(format!("Kafka {new} requires ZooKeeper, but the cluster uses KRaft"));
+            let problem =
+                Problem::new(format!("in Trial, Kafka {new} requires ZooKeeper, but the cluster uses KRaft"));
             return Err(problem.help("expected 3.3.1 or later"));
         }
         if !is_client && !uses_kraft && !new.has_zookeeper() {

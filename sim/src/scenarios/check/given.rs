@@ -115,10 +115,7 @@ pub fn apply(
             Target::Topic(topic) => of_topics(scenario, &|known| known == topic, setting, value),
             Target::All => {
                 if has(ConfigKind::Broker) {
-                    scenario.cluster.settings.replace(setting, value);
-                    for (_, own) in &mut scenario.cluster.brokers.0.0 {
-                        own.0.retain(|(known, _)| known != setting);
-                    }
+                    scenario.cluster.set_on_all_servers(setting, value);
                 }
                 if has(ConfigKind::Topic) {
                     of_topics(scenario, &|_| true, setting, value);
@@ -245,7 +242,7 @@ fn problem(
     error: &ConfigError,
     has_no_prefix: bool,
 ) -> Problem {
-    use kafka::config::ConfigProblem::{BadValue, NotInThisRelease, Unknown};
+    use kafka::config::ConfigProblem::{BadValue, NotInThisRelease, NotSimulated, Unknown};
     let (setting_kind, setting) = (kinds(target)[0].name(), &error.name);
     let what = match (&error.problem, has_no_prefix) {
         (Unknown { .. }, true) => format!("`--set {name}`: Kafka has no such setting"),
@@ -255,6 +252,9 @@ fn problem(
             format!("`--set {name}`: Kafka {era} has no {setting_kind} setting `{setting}`")
         }
         (BadValue { given, .. }, _) => format!("`--set {name}`: `{given}` is not a valid value"),
+        (NotSimulated { given, .. }, _) => {
+            format!("`--set {name}`: Trial does not simulate the value `{given}`")
+        }
     };
     let problem = Problem::new(what);
     match &error.problem {
@@ -299,6 +299,7 @@ fn problem(
         NotInThisRelease { known: releases } => problem
             .help(format!("the setting exists in {releases}"))
             .help("use `--era` to run only one Kafka release"),
+        NotSimulated { expected, .. } => problem.help(format!("expected {expected}")),
         BadValue { given, expected } => {
             let hint = slips::small_segments(&error.name, given);
             hint.into_iter().fold(problem.help(format!("expected {expected}")), Problem::help)

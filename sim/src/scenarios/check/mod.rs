@@ -5,6 +5,7 @@
 mod client_kinds;
 mod client_quotas;
 pub(in crate::scenarios) mod deployments;
+mod destinations;
 pub(in crate::scenarios) mod effects;
 pub mod eras;
 pub mod given;

@@ -59,6 +59,7 @@ impl ValidScenario {
                 format!("`--set {name}` applies only until step {}, which sets the value again", index + 1)
             }));
         }
+        notes.extend(self.ambiguous_destinations());
         notes.extend(self.unused_load_buffer(eras));
         notes.extend(self.unused_throttles(eras));
         let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
@@ -149,6 +150,7 @@ impl ValidScenario {
         let cluster = &self.scenario().cluster;
         let keys = [
             ("`controllers`", cluster.controllers.is_some()),
+            ("`controller_settings`", !cluster.controller_settings.0.is_empty()),
             ("`initial_controllers`", cluster.initial_controllers.is_some()),
             ("`features`", !cluster.features.is_empty()),
             (
@@ -185,11 +187,25 @@ impl ValidScenario {
                  controllers. To run them on the brokers, set `controllers` to \"combined\""
             ));
         }
+        let has_own = !cluster.controller_settings.0.is_empty();
+        let source = if has_own { "controller_settings" } else { "settings" };
+        let of_controllers = cluster.settings_of_controller(&self.names.controllers[0]);
+        let is_only_of_brokers = |name: &&str| {
+            cluster.settings.get(name).is_some_and(|value| of_controllers.get(name) != Some(value))
+        };
+        let of_brokers: Vec<&str> = READ_BY_CONTROLLERS.into_iter().filter(is_only_of_brokers).collect();
+        if !of_brokers.is_empty() {
+            notes.push(format!(
+                "the brokers' {} has no effect on the KRaft controllers, which take their settings from \
+                 `cluster.{source}`",
+                of_brokers.join(", ")
+            ));
+        }
         for name in READ_BY_CONTROLLERS {
             let note = |broker| {
                 format!(
                     "the setting {name} of {broker} has no effect on the KRaft controllers, which \
-                         take their settings from `cluster.settings`"
+                         take their settings from `cluster.{source}`"
                 )
             };
             notes.extend(self.broker_with(name).map(note));
@@ -206,9 +222,7 @@ impl ValidScenario {
     fn overridden_min_isr(&self, era: &Era) -> Option<String> {
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
         let first = match scenario.cluster.controllers {
-            Some(Controllers::Combined) => {
-                scenario.cluster.controller_at.as_ref().unwrap_or(&brokers[0].name)
-            }
+            Some(Controllers::Combined) => scenario.cluster.first_to_start(),
             _ => self.names.controllers.first()?,
         };
         let features = of_new_cluster(of_node(scenario, era, first).release, &formatted_features(scenario));

@@ -1,6 +1,6 @@
 //! Parses and validates a list of steps that is sent to a running cluster of `trial serve`.
 
-use super::{settings, size, steps, worlds};
+use super::{destinations, settings, size, steps, worlds};
 use crate::base::control_plane::ControlPlane;
 use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::file::Scenario;
@@ -49,12 +49,12 @@ pub(in crate::scenarios) fn read(
     let counts =
         scenario.cluster.topics.0.iter().map(|(topic, spec)| (topic.clone(), spec.partition_count()));
     (names.topics, names.deleted) = (counts.collect(), BTreeSet::new());
-    let unused = check(&scenario, era, names.clone())
+    let unused = check(&mut scenario, era, names.clone())
         .map_err(|(path, problem)| in_list(problem.at(&parsed.source, parsed.positions.find(&path))))?;
     Ok(Posted { steps: scenario.steps, unused })
 }
 
-fn check(scenario: &Scenario, era: &Era, mut names: Names) -> Result<BTreeSet<String>, Found> {
+fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSet<String>, Found> {
     let (path, clients) = (Path::default().key("steps"), names.clients.len());
     names.steps(&scenario.steps, &path)?;
     if let Some(new) = names.clients.get(clients) {
@@ -65,6 +65,7 @@ fn check(scenario: &Scenario, era: &Era, mut names: Names) -> Result<BTreeSet<St
                 );
         return Err((path, problem));
     }
+    destinations::resolve(&mut scenario.steps, &names);
     steps::check(scenario, &names)?;
     size::check(scenario, &names)?;
     worlds::check(scenario, &names, era)?;

@@ -5,7 +5,7 @@
 //! is informed.
 
 use super::deployments::{Change, Deployments, Refused, Start};
-use super::worlds::is_of_others;
+use super::worlds::{controller_entry, is_of_others};
 use crate::scenarios::cluster::Controllers;
 use crate::scenarios::eras::{has_quorum, of_node};
 use crate::scenarios::file::Scenario;
@@ -30,11 +30,17 @@ pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
     settings.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect()
 }
 
-/// Returns a broker's settings for a run in one Kafka release. ZooKeeper-only settings are omitted if the run uses
-/// KRaft, and KRaft-only settings if it uses ZooKeeper.
+/// Returns the settings of a broker or a separate controller for a run in one Kafka release. ZooKeeper-only settings
+/// are omitted if the run uses KRaft, and KRaft-only settings if it uses ZooKeeper.
 pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, String)> {
     let mut settings = all_of_broker(scenario, broker);
     settings.retain(|(name, _)| !is_of_others(scenario, era, name));
+    if Controllers::id(broker).is_some() {
+        // A controller may take its settings from `cluster.settings`, but has its own id and may run another release.
+        settings.retain(|(name, _)| {
+            name != "broker.id" && !config::is_missing_from(ConfigKind::Broker, era, name)
+        });
+    }
     settings
 }
 
@@ -49,8 +55,12 @@ pub(crate) fn remove_ignored(scenario: &mut Scenario, era: &Era) {
     scenario.cluster = cluster;
 }
 
-/// Returns all of a broker's settings in the file: `cluster.settings`, overridden by the broker's own entry.
+/// Returns all of a broker's settings in the file: `cluster.settings`, overridden by the broker's own entry. Also
+/// accepts the name of a separate controller.
 pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)> {
+    if Controllers::id(broker).is_some() {
+        return pairs(&scenario.cluster.settings_of_controller(broker));
+    }
     let mut settings = pairs(&scenario.cluster.settings);
     let own = scenario.cluster.brokers.0.get(broker).map_or(Vec::new(), pairs);
     settings.retain(|(name, _)| own.iter().all(|(other, _)| other != name));
@@ -76,14 +86,7 @@ impl BrokerConfigs {
         name: &str,
         id: BrokerId,
     ) -> Result<BrokerConfig, ConfigError> {
-        let mut settings = of_broker(scenario, era, name);
-        if Controllers::id(name).is_some() {
-            // The config of a KRaft controller is built from the brokers' settings. Remove `broker.id`, because the
-            // controller has its own node id. Also remove the settings that do not exist in the controller's Kafka
-            // release, which may differ from the brokers' release.
-            let is_known = |name: &str| config::default_of(ConfigKind::Broker, era, name).is_some();
-            settings.retain(|(name, _)| name != "broker.id" && is_known(name));
-        }
+        let settings = of_broker(scenario, era, name);
         let names_id = settings.iter().any(|(name, _)| name == "broker.id");
         match &self.last {
             Some((of, config)) if self.given == settings && of == era && !names_id => {
@@ -152,7 +155,18 @@ pub fn check(
         let era = of_node(scenario, base, name);
         let id = BrokerId(Controllers::id(name).expect("controller names were validated during parsing"));
         let config = configs.of(scenario, &era, name, id);
-        config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &cluster.key("settings")))?;
+        let entries = scenario.cluster.controller_settings.0.iter().enumerate();
+        let entries: Vec<_> = entries.filter(|(_, entry)| entry.applies_to(name)).collect();
+        config.map_err(|error| {
+            let own = entries.iter().rfind(|(_, entry)| entry.settings.get(&error.name).is_some());
+            let place = own.map_or(cluster.key("settings"), |(index, _)| controller_entry(scenario, *index));
+            check.found(ConfigKind::Broker, &era, &error, &place)
+        })?;
+        let own = entries.iter().flat_map(|(_, entry)| entry.settings.names());
+        let (missing, present): (Vec<_>, Vec<_>) =
+            own.partition(|name| config::is_missing_from(ConfigKind::Broker, &era, name));
+        check.note_unused(ConfigKind::Broker, &era, present.into_iter());
+        check.unused.extend(missing.iter().map(|name| format!("{name} (not in Kafka {era})")));
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
     let start = Start { scenario, names, era: base };
@@ -257,6 +271,11 @@ impl Check<'_> {
                     .label("this setting does not exist in this Kafka release")
                     .help(format!("the setting exists in Kafka {releases}"));
                 (path.name(name), problem)
+            }
+            ConfigProblem::NotSimulated { given, expected } => {
+                let problem =
+                    Problem::new(format!("Trial does not simulate the value `{given}` of `{name}`"));
+                (path.key(name), problem.label("not simulated").help(format!("expected {expected}")))
             }
             ConfigProblem::BadValue { given, expected } => {
                 let problem = Problem::new(format!("`{given}` is not a valid value for `{name}`"))

@@ -16,7 +16,7 @@ use super::given::CAUSED_BY_SET;
 use super::members::check_client;
 use super::mentions::{broker_at, partition_at, value as produced};
 use super::steps;
-use super::{settings, size, worlds};
+use super::{destinations, settings, size, worlds};
 use crate::observers::checkers::PROPERTIES;
 use crate::scenarios::cluster::{Controllers, TopicSpec};
 use crate::scenarios::eras::{self, Override};
@@ -147,6 +147,10 @@ fn validate_for(
 ) -> Result<ValidScenario, Problem> {
     let mut scenario = Arc::unwrap_or_clone(parsed.scenario);
     order::normalize(&mut scenario);
+    let names = client_names(&scenario).and_then(|()| Names::declared_in(&scenario));
+    if let Ok(names) = &names {
+        destinations::resolve(&mut scenario.steps, names);
+    }
     let scenario = Arc::new(scenario);
     parsed.scenario = scenario.clone();
     let fail = |found| place(&parsed, found);
@@ -156,8 +160,7 @@ fn validate_for(
         eras::apply(era, &scenario.rules).map_err(fail)?;
         eras::override_rules(era, overrides).map_err(|(_, problem)| problem)?;
     }
-    client_names(&scenario).map_err(fail)?;
-    let mut names = Names::declared_in(&scenario).map_err(fail)?;
+    let mut names = names.map_err(fail)?;
     names.has_quorum = known.iter().chain(&asked).any(|era| eras::has_quorum(&scenario, era));
     names.has_real_clients = has_real_clients;
     node_ids(&parsed, &names).map_err(fail)?;

@@ -8,6 +8,7 @@
 //!    reverse ([`is_of_others`]). The setting must exist in some release that has an expected result in the file.
 //!    Otherwise it is rejected as an unknown setting.
 
+use crate::scenarios::cluster::Controllers;
 use crate::scenarios::eras::{self, has_quorum, of_node};
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::Names;
@@ -95,7 +96,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
     for server in servers.filter(|_| has_quorum) {
         let release = of_node(scenario, era, server);
         if MetadataVersion::supported_by(release.release).is_none() {
-            let what = format!("{server} runs {release}, which requires ZooKeeper");
+            let what = format!("{server} runs {release}, which Trial simulates only with ZooKeeper");
             let help = format!(
                 "the cluster uses KRaft in release {era}, so its brokers and controllers need 3.3.1 or later"
             );
@@ -104,6 +105,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
     }
     check_features(scenario, names, era)?;
     initial_controllers(scenario, names)?;
+    controller_keys(scenario, names)?;
     let why_not = |(path, problem): Found| match eras::why_impossible(&scenario.not_since, era) {
         Some(why) => (path, problem.help(why)),
         None => (path, problem),
@@ -162,6 +164,42 @@ fn initial_controllers(scenario: &Scenario, names: &Names) -> Result<(), Found> 
         }
     }
     Ok(())
+}
+
+/// Checks that `combined_brokers` and `controller_settings` fit the cluster's controllers, and name existing nodes.
+fn controller_keys(scenario: &Scenario, names: &Names) -> Result<(), Found> {
+    let (cluster, path) = (&scenario.cluster, Path::default().key("cluster"));
+    let is_combined = cluster.controllers == Some(Controllers::Combined);
+    if !is_combined && !cluster.combined_brokers.is_empty() {
+        let problem = Problem::new("`combined_brokers` is given, but the controllers are separate nodes");
+        return Err((path.name("combined_brokers"), problem.help("write \"controllers\": \"combined\"")));
+    }
+    if is_combined && !cluster.controller_settings.0.is_empty() {
+        let problem = Problem::new("`controller_settings` is given, but the controllers run in the brokers");
+        let help = "a combined node has one set of settings: use `settings`, or the broker's own entry";
+        return Err((path.name("controller_settings"), problem.help(help)));
+    }
+    for (index, name) in cluster.combined_brokers.iter().enumerate() {
+        if cluster.brokers.0.get(name).is_none() {
+            let problem = Problem::new(format!("there is no broker `{name}`"));
+            let place = path.key("combined_brokers").index(index);
+            return Err((place, problem.near_or_list(name, cluster.brokers.0.names())));
+        }
+    }
+    for (index, entry) in cluster.controller_settings.0.iter().enumerate() {
+        if let Some(name) = entry.of.as_ref().filter(|name| !names.controllers.contains(name)) {
+            let problem = Problem::new(format!("there is no controller `{name}`"));
+            let place = controller_entry(scenario, index).key("of");
+            return Err((place, problem.near_or_list(name, names.controllers.iter().map(String::as_str))));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the path of an entry of `controller_settings`. A single entry is usually not written as a list.
+pub(super) fn controller_entry(scenario: &Scenario, index: usize) -> Path {
+    let path = Path::default().key("cluster").key("controller_settings");
+    if scenario.cluster.controller_settings.0.len() > 1 { path.index(index) } else { path }
 }
 
 /// Parses the level of a KRaft feature, such as `metadata.version`, from its text in a scenario file.

@@ -5,6 +5,7 @@
 //! `min.insync.replicas`. Keys that Trial defines have no dots, such as `assignment` or `from`, and use Kafka's term
 //! where one exists (`partitions`, `replication-factor`).
 
+use super::controllers::ControllerSettings;
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::own_assignor::OwnAssignor;
 use crate::scenarios::step::{Application, Machines, StartWord};
@@ -36,6 +37,9 @@ pub(crate) struct Cluster {
     /// with ZooKeeper.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controllers: Option<Controllers>,
+    /// With `"controllers": "combined"`, the brokers that are also controllers. Default: all brokers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub combined_brokers: Vec<String>,
     /// The controllers that are voters from the start; requires `kraft.version` 1. The other controllers are observers
     /// until `add_voter` adds them. Default: all controllers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,9 +52,14 @@ pub(crate) struct Cluster {
     /// The brokers: a number, a list of names, or an object that maps each name to that broker's settings. `3` means
     /// `broker-0` to `broker-2`.
     pub brokers: Brokers,
-    /// Settings that apply to every broker.
+    /// Settings that apply to every broker. Separate KRaft controllers also have them, unless `controller_settings` is
+    /// given.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub settings: Table<Setting>,
+    /// The settings of the separate KRaft controllers, which then take nothing from `settings`. A list describes
+    /// different controllers differently: an entry with the key `of` applies only to that controller.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub controller_settings: Many<ControllerSettings>,
     /// The topics that exist at the start of the scenario.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub topics: Table<TopicSpec>,

@@ -1,6 +1,7 @@
 //! The grammar of scenario files. These types only deserialize, serialize and provide the JSON Schema.
 
 pub mod cluster;
+mod controllers;
 pub mod file;
 pub(in crate::scenarios) mod forms;
 pub mod groups;

@@ -253,25 +253,34 @@ pub struct Destination(pub TopicPartition);
 
 from_text!(Destination, "a partition such as \"orders-0\", or a topic", {
     "type": "string",
-    "description": "A partition (orders-0), or a topic (orders). With a topic, the producer chooses the partition.",
+    "description": "A partition (orders-0), or a topic (orders). With a topic, the producer chooses the partition. \
+         Write `topic orders-1` for a topic that has the name of another topic's partition.",
     "pattern": "^.+$"
 });
 
 impl Destination {
-    /// Parses a partition such as `orders-0`, or a topic such as `orders`.
+    /// The prefix that marks a name as a topic's. No topic name contains a space.
+    const TOPIC: &str = "topic ";
+
+    /// Parses a partition such as `orders-0`, or a topic such as `orders` or `topic events-2024`. Validation corrects
+    /// the result if the scenario has no such partition, but a topic of that name.
     pub fn parse(text: &str) -> Result<Destination, String> {
         match Partition::parse(text) {
-            Ok(partition) => Ok(Destination(partition.0)),
-            Err(_) if text.is_empty() => {
-                Err("expected a partition such as \"orders-0\", or a topic".to_owned())
+            _ if text.is_empty() => Err("expected a partition such as \"orders-0\", or a topic".to_owned()),
+            _ if text.starts_with(Self::TOPIC) => {
+                Ok(Destination(TopicPartition::any_of(&text[Self::TOPIC.len()..])))
             }
-            Err(_) => Ok(Destination(TopicPartition::any_of(text))),
+            Ok(partition) if partition.to_string() == text => Ok(Destination(partition.0)),
+            _ => Ok(Destination(TopicPartition::any_of(text))),
         }
     }
 }
 
 impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.0.is_known() && Partition::parse(self.0.topic.name()).is_ok() {
+            return write!(f, "{}{}", Self::TOPIC, self.0.topic);
+        }
         fmt::Display::fmt(&self.0, f)
     }
 }

@@ -39,6 +39,11 @@ pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     let topics = scenario.cluster.topics.0.iter().filter(|(name, _)| !is_internal(name));
     let topics = topics.map(|(name, spec)| (name.clone(), topic_items(&names.declared_topic(name, spec))));
     let mut parts = vec![cluster.join(", ")];
+    for entry in scenario.cluster.controller_settings.0.iter().filter(|_| has_quorum(scenario, era)) {
+        let own =
+            if entry.settings.is_empty() { vec!["defaults".to_owned()] } else { settings(&entry.settings) };
+        parts.push(format!("{}: {}", entry.of.as_deref().unwrap_or("controllers"), own.join(", ")));
+    }
     parts.extend(format_entries(topics.collect(), "topic"));
     parts.extend(format_clients(&names.clients, ClientKind::Producer, "producer"));
     parts.extend(format_clients(&names.clients, ClientKind::Consumer, "consumer"));

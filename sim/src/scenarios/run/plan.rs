@@ -62,16 +62,15 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
         starts_at,
     };
     let has_quorum = has_quorum(scenario, era);
-    let controllers = scenario.cluster.controllers.clone().unwrap_or_default();
-    let is_combined = has_quorum && controllers == Controllers::Combined;
     let zookeeper_starts = if has_quorum { Time::NEVER } else { Time::ZERO };
     let mut nodes = vec![node("zookeeper", NodeKind::ZooKeeper, zookeeper_starts)];
-    let first = scenario.cluster.controller_at.as_deref().unwrap_or(&ready.names.brokers[0].name);
+    let first = scenario.cluster.first_to_start();
     let mut configs = BrokerConfigs::default();
     for broker in &ready.names.brokers {
         let own = of_node(scenario, era, &broker.name);
         let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
         let starts_at = if broker.name == first { CONTROLLER_STARTS } else { BROKERS_START };
+        let is_combined = has_quorum && scenario.cluster.is_combined(&broker.name);
         let kind = if is_combined { NodeKind::Combined } else { NodeKind::Broker };
         nodes.push(node(&broker.name, kind(Box::new(config)), starts_at));
     }

@@ -146,13 +146,13 @@ pub struct DeleteRecords {
 
 objects!(SetTopic, AddPartitions, DeleteTopic, DeleteRecords);
 
-/// Checks that Kafka has an error with this name.
+/// Checks that Trial simulates a Kafka error with this name.
 fn known_error(name: &str, path: &Path) -> Result<(), Found> {
     let known = || ErrorCode::ALL.iter().map(|error| error.newest_name());
     if known().any(|error| error == name) {
         return Ok(());
     }
-    let problem = Problem::new(format!("Kafka has no error `{name}`"));
+    let problem = Problem::new(format!("Trial simulates no Kafka error `{name}`"));
     Err((path.clone(), problem.near_or_list(name, known())))
 }
 

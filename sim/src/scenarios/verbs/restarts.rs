@@ -111,8 +111,7 @@ impl Runner<'_> {
         let deployed =
             self.deployments.apply(start, name, change, path).map_err(|refused| match refused {
                 Refused::Setting(_, era, error) => {
-                    let what =
-                        format!("{name} cannot start: Kafka {era} rejects its setting `{}`", error.name);
+                    let what = format!("{name} cannot start with Kafka {era}: {error}");
                     Stop::Bad((path.clone(), Problem::new(what)))
                 }
                 Refused::Other(found) => Stop::Bad(found),

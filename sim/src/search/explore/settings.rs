@@ -118,6 +118,8 @@ fn common_cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape
         controllers: None,
         features: Table::default(),
         initial_controllers: None,
+        combined_brokers: Vec::new(),
+        controller_settings: Default::default(),
         controller: Default::default(),
         controller_at: (controller_at > 0).then(|| broker(controller_at)),
         brokers: Brokers(Table((0..brokers).map(|id| (broker(id), Table::default())).collect())),

@@ -6,7 +6,7 @@ use crate::scenarios::cluster::{Cluster, Disks, Network, broker_id};
 use crate::scenarios::edit::{mentions, renamed, without};
 use crate::scenarios::file::{Phases, Scenario, Ties};
 use crate::scenarios::step::Step;
-use crate::scenarios::words::{Partition, Table};
+use crate::scenarios::words::{Destination, Partition, Table};
 use kafka::ids::TopicPartition;
 
 /// Returns copies of a scenario that each have one client fewer. A copy either removes a client and the steps that
@@ -35,7 +35,7 @@ pub fn fewer_clients(plan: &Scenario) -> Vec<Scenario> {
 }
 
 fn of_topic(name: &str, topic: &str) -> bool {
-    name == topic || Partition::parse(name).is_ok_and(|partition| partition.0.topic.name() == topic)
+    name == topic || Destination::parse(name).is_ok_and(|to| to.0.topic.name() == topic)
 }
 
 /// Returns copies of a scenario that each have one topic fewer.
@@ -102,6 +102,7 @@ pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
         let mut fewer = plan.clone();
         fewer.cluster.brokers.0.0.remove(index);
         fewer.cluster.eras.0.retain(|(node, _)| node != gone);
+        fewer.cluster.combined_brokers.retain(|node| node != gone);
         if fewer.cluster.controller_at.as_deref() == Some(gone) {
             fewer.cluster.controller_at = None;
         }

@@ -145,7 +145,7 @@ pub(super) fn without_topic_deletion(case: &Case) -> Option<Case> {
 pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
     const UNCLEAN: &str = "unclean.leader.election.enable";
     let mut plan = case.plan.clone();
-    plan.cluster.settings.replace(UNCLEAN, "false");
+    plan.cluster.set_on_all_servers(UNCLEAN, "false");
     for (_, topic) in &mut plan.cluster.topics.0 {
         topic.settings.0.retain(|(name, _)| name != UNCLEAN);
     }

@@ -243,7 +243,7 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
         return Err(mode.bad("expected `ZooKeeper` or `KRaft`"));
     }
     if MetadataVersion::latest_production(era.release).is_none() {
-        return Err(mode.bad(format!("Kafka {era} requires ZooKeeper")));
+        return Err(mode.bad(format!("in Trial, Kafka {era} requires ZooKeeper")));
     }
     // A recording file may list the controller ids inside the value of its `mode` key, as in `KRaft, controllers
     // [100]`.
@@ -336,6 +336,7 @@ pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
         ConfigProblem::BadValue { given: given_value, expected: valid_values } => {
             format!("{setting_name}={given_value}: expected {valid_values}")
         }
+        ConfigProblem::NotSimulated { .. } => error.to_string(),
         _ => format!("there is no setting `{setting_name}` in this Kafka release"),
     };
     (path.key(setting_name), Problem::new(what))
