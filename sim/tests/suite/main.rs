@@ -57,6 +57,7 @@ mod museum;
 mod mutated_scenarios;
 mod network;
 mod new_files;
+mod new_formats;
 mod noise;
 mod operations;
 #[cfg(unix)]

@@ -3,103 +3,203 @@
 //! A setting is copied only if Trial simulates it. No such setting is a secret, so no password is ever copied. The
 //! other settings are listed by name, without their values.
 
-use crate::cli::properties::Property;
+use super::notes::Notes;
+use crate::cli::properties::{Place, Property};
 use crate::scenarios::given::check;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::words::Setting;
-use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, ThreadConfig};
+use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig};
 use kafka::era::Era;
-use serde_json::{Map, Value};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-/// The settings that describe the layout of the cluster, which `trial new` reads separately, or one machine.
-const LAYOUT: [&str; 11] = [
+/// Kafka settings, by name.
+pub(super) type Settings = BTreeMap<String, String>;
+
+/// The settings that say which nodes the cluster has. They decide the scenario's nodes, and are not copied.
+const LAYOUT: [&str; 6] = [
     "broker.id",
     "node.id",
-    "broker.rack",
     "process.roles",
     "controller.quorum.voters",
     "controller.quorum.bootstrap.servers",
     "zookeeper.connect",
-    "bootstrap.servers",
-    "client.id",
-    "log.dir",
-    "metadata.log.dir",
 ];
 
-/// Settings that are left out although Trial simulates them, each with the reason.
-const SPECIAL: [(&str, &str); 4] = [
-    ("log.dirs", "each simulated broker has one log directory, unless you add the setting"),
-    ("transactional.id", "the traffic uses no transactions; see `transform` in `trial help verbs`"),
-    ("group.protocol", "the consumers use the classic protocol, because Trial does not simulate KIP-848"),
-    ("transaction.two.phase.commit.enable", "Trial does not simulate two-phase commit"),
+/// Client settings that are never copied, each with the value that the simulation uses anyway, and the reason.
+const SPECIAL: [(&str, &str, &str); 4] = [
+    ("client.id", "", "each simulated client has its own name"),
+    ("transactional.id", "", "the traffic uses no transactions; see `transform` in `trial help verbs`"),
+    (
+        "group.protocol",
+        "classic",
+        "the consumers use the classic protocol, because Trial does not simulate KIP-848",
+    ),
+    ("transaction.two.phase.commit.enable", "false", "Trial does not simulate two-phase commit"),
 ];
 
-/// Returns the settings that Trial simulates in all these releases. Adds a note about the others to `notes`.
-pub(super) fn simulated(
-    (file, properties): (&str, &[Property]),
-    kind: ConfigKind,
-    eras: &[Era],
-    notes: &mut Vec<String>,
-) -> Result<Map<String, Value>, Problem> {
-    let (mut copied, mut left_out) = (Map::new(), BTreeSet::new());
-    for property in properties.iter().filter(|property| !LAYOUT.contains(&property.name.as_str())) {
-        let Property { name, value, place } = property;
-        let is_simulated = |era: &Era| {
-            config::default_of(kind, era, name).is_some()
-                && config::has_an_effect(kind, name)
-                && !config::affects_only_real_clients(name)
-                && !(kind == ConfigKind::Broker && ThreadConfig::SETTINGS.contains(&name.as_str()))
-        };
-        if let Some((_, why)) = SPECIAL.iter().find(|(special, _)| special == name) {
-            notes.push(format!("{place}: {name} is not copied: {why}"));
-        } else if (value.is_empty() || !property.has_plain_name()) && Definition::find(kind, name).is_none() {
-            notes.push(format!("{place}: this line is not a setting, and is skipped"));
-        } else if !eras.iter().all(is_simulated) {
-            left_out.insert(name.as_str());
-        } else if value.contains("${") {
-            notes.push(format!("{place}: {name} is not copied, because its value is a placeholder"));
-        } else if name.ends_with(".class") || name.ends_with(".strategy") {
-            match eras.iter().all(|era| check(kind, era, &[(name.clone(), value.clone())]).is_ok()) {
-                true => drop(copied.insert(name.clone(), json(value))),
-                false => notes
-                    .push(format!("{place}: {name} is not copied: Trial does not have this implementation")),
+/// The two ends of the placeholders of common template languages. `$NAME` is recognised separately.
+const PLACEHOLDERS: [(&str, &str); 6] =
+    [("{", "}"), ("<", ">"), ("%", "%"), ("%(", ")"), ("@", "@"), ("__", "__")];
+
+/// Returns whether a value is, or contains, a placeholder that a deployment tool replaces.
+pub(super) fn is_placeholder(value: &str) -> bool {
+    let encloses = |(start, end): &(&str, &str)| match *start {
+        // These also occur inside values, as in a list of voters.
+        "@" | "__" => value.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
+        _ => value.split_once(start).is_some_and(|(_, rest)| rest.contains(end)),
+    };
+    value.contains('$') || PLACEHOLDERS.iter().any(encloses)
+}
+
+/// Returns the error for a value that Kafka rejects. It does not quote the value, which may hold the rest of a line.
+pub(super) fn rejected(property: &Property, by: &str, expected: &str) -> Problem {
+    let problem = property.place.problem(format!("{by} rejects the value of `{}`", property.written_name()));
+    let problem = problem.help(format!("expected {expected}"));
+    if property.value.contains('#') || property.value.contains("//") {
+        problem.help("a comment after a value is a part of the value; put it on a line of its own")
+    } else if property.value.starts_with(['"', '\'', '“', '„', '‘']) {
+        problem.help("the quotes are a part of the value; remove them")
+    } else {
+        problem
+    }
+}
+
+/// Copies settings for a scenario, and keeps the notes about them.
+pub(super) struct Importer {
+    /// The releases of the scenario. A setting is copied only if all of them have it.
+    pub eras: Vec<Era>,
+    pub uses_kraft: bool,
+    pub notes: Notes,
+    /// For each copied setting and each topic, the first line that has it.
+    pub origins: BTreeMap<String, Place>,
+}
+
+impl Importer {
+    /// Returns the settings that Trial simulates, and adds notes about the others.
+    pub fn simulated(&mut self, properties: &[Property], kind: ConfigKind) -> Result<Settings, Problem> {
+        let mut copied: Vec<Property> =
+            properties.iter().filter(|it| self.is_copied(it, kind)).cloned().collect();
+        let dirs = ["log.dirs", "log.dir"].iter().find_map(|name| copied.iter().find(|it| it.name == *name));
+        if dirs.is_none_or(|dirs| !dirs.value.contains(',')) {
+            for unused in copied.extract_if(.., |it| LogDirsConfig::SETTINGS.contains(&it.name.as_str())) {
+                let remark = "not copied, because they matter only with several log directories";
+                self.notes.list(&unused.place, remark, unused.written_name());
             }
+        }
+        while let Some((era, error)) = self.first_error(&copied, kind) {
+            self.drop_or_refuse(&mut copied, &era, error)?;
+        }
+        for property in &copied {
+            self.origins.entry(property.name.clone()).or_insert_with(|| property.place.clone());
+        }
+        Ok(copied.into_iter().map(|property| (property.name, property.value)).collect())
+    }
+
+    /// Returns whether a setting is to be copied. If it is not used in another way either, adds a note.
+    fn is_copied(&mut self, property: &Property, kind: ConfigKind) -> bool {
+        let (Property { name, value, place, .. }, written) = (property, property.written_name());
+        let is_of_broker = kind == ConfigKind::Broker;
+        let remark = if Definition::find(kind, name).is_none() && !config::is_passed_on(kind, name) {
+            self.note_unknown(property, kind);
+            return false;
+        } else if is_of_broker && config::is_of_other_control_plane(name, self.uses_kraft) {
+            format!("ignored by Kafka with {}", if self.uses_kraft { "KRaft" } else { "ZooKeeper" })
+        } else if is_of_broker && LAYOUT.contains(&name.as_str()) {
+            return false;
+        } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
+            format!("not in Kafka {era}, and not copied")
+        } else if let Some((_, used, why)) = SPECIAL.iter().find(|(special, ..)| special == name) {
+            if !value.eq_ignore_ascii_case(used) {
+                self.notes.at(place, format!("{name} is not copied: {why}"));
+            }
+            return false;
+        } else if is_of_broker && config::affects_only_real_clients(name) {
+            "not copied, because they affect only the real clients of `trial serve`".to_owned()
+        } else if !config::has_an_effect(kind, name) {
+            "not simulated, and not copied".to_owned()
+        } else if is_placeholder(value) {
+            self.notes.at(place, format!("{written} is not copied, because its value is a placeholder"));
+            return false;
         } else {
-            copied.insert(name.clone(), json(value));
+            return true;
+        };
+        self.notes.list(place, &remark, written);
+        false
+    }
+
+    fn note_unknown(&mut self, property: &Property, kind: ConfigKind) {
+        let Property { name, value, place, variable } = property;
+        if variable.is_none() && (value.is_empty() || !property.has_plain_name()) {
+            return self.notes.skip(place);
         }
+        let hint = match check(kind, &self.eras[0], &[(name.clone(), String::new())]) {
+            Err(ConfigError { problem: ConfigProblem::Unknown { near: Some(near) }, .. })
+                if name.len() > 10 =>
+            {
+                format!(" (did you mean {near}?)")
+            }
+            _ => String::new(),
+        };
+        let remark = format!("not {} settings, and not copied", kind.name());
+        self.notes.list(place, &remark, &format!("{}{hint}", property.written_name()));
     }
-    if !left_out.is_empty() {
-        notes.push(format!("{file}: not simulated, and not copied: {}", Vec::from_iter(left_out).join(", ")));
+
+    fn first_error(&self, copied: &[Property], kind: ConfigKind) -> Option<(Era, ConfigError)> {
+        let pairs: Vec<_> = copied.iter().map(|it| (it.name.clone(), it.value.clone())).collect();
+        self.eras.iter().find_map(|era| Some((era.clone(), check(kind, era, &pairs).err()?)))
     }
-    check_all(&copied, properties, kind, eras)?;
-    Ok(copied)
+
+    /// Removes a value that Trial does not simulate. Returns an error if it is Kafka that rejects the value.
+    fn drop_or_refuse(
+        &mut self,
+        copied: &mut Vec<Property>,
+        era: &Era,
+        error: ConfigError,
+    ) -> Result<(), Problem> {
+        let own = copied.iter().position(|it| it.name == error.name);
+        match (&error.problem, own) {
+            (ConfigProblem::NotSimulated { .. }, Some(index)) if error.name == "auto.offset.reset" => {
+                // The simulated topics are new, so all their records are within the duration of `by_duration`.
+                copied[index].value = "earliest".to_owned();
+                let note =
+                    "Trial does not simulate auto.offset.reset=by_duration, and uses `earliest` instead";
+                self.notes.at(&copied[index].place, note);
+            }
+            (ConfigProblem::NotSimulated { expected, .. }, Some(index)) => {
+                let dropped = copied.remove(index);
+                let name = dropped.written_name();
+                self.notes
+                    .at(&dropped.place, format!("{name} is not copied: Trial simulates only {expected}"));
+            }
+            (ConfigProblem::BadValue { expected, .. }, Some(index)) => {
+                return Err(rejected(&copied[index], &format!("Kafka {era}"), expected));
+            }
+            // The user's setting does not fit the default of another one, which the error is about.
+            _ => {
+                let text = error.to_string();
+                let cause =
+                    copied.iter().find(|it| text.contains(&format!("`{}`", it.name))).or(copied.first());
+                let cause = cause.expect("the defaults of a release are valid");
+                let what = format!("`{}` does not fit a default of Kafka {era}", cause.written_name());
+                return Err(cause.place.problem(what).help(text));
+            }
+        }
+        Ok(())
+    }
 }
 
-/// Checks the copied settings together, and reports the first error with its file and line.
-fn check_all(
-    copied: &Map<String, Value>,
-    properties: &[Property],
-    kind: ConfigKind,
-    eras: &[Era],
-) -> Result<(), Problem> {
-    let own = properties.iter().filter(|property| copied.contains_key(&property.name));
-    let pairs: Vec<(String, String)> = own.map(|it| (it.name.clone(), it.value.clone())).collect();
-    for era in eras {
-        if let Err(ConfigError { name, problem: ConfigProblem::BadValue { expected, .. } }) =
-            check(kind, era, &pairs)
+#[cfg(test)]
+mod tests {
+    use super::is_placeholder;
+
+    #[test]
+    fn the_placeholders_of_common_tools_are_recognised() {
+        for value in
+            ["${X}", "$X", "a-$(id)", "{{ x }}", "<x>", "<%= x %>", "%X%", "%(x)s", "@X@", "__X__", "#{x}"]
         {
-            let place = properties
-                .iter()
-                .find(|it| it.name == name)
-                .map_or(String::new(), |it| format!("{}: ", it.place));
-            let problem = Problem::new(format!("{place}Kafka {era} rejects the value of `{name}`"));
-            return Err(problem.help(format!("expected {expected}")));
+            assert!(is_placeholder(value), "{value}");
+        }
+        for value in ["2", "1@a:9093,2@b:9093", "eu__west__1", "0:1,0:2", "*", "50%"] {
+            assert!(!is_placeholder(value), "{value}");
         }
     }
-    Ok(())
-}
-
-fn json(value: &str) -> Value {
-    serde_json::to_value(Setting(value.to_owned())).expect("a setting serializes to JSON")
 }

@@ -3,8 +3,10 @@
 //! A template has no verdicts. The generated scenario is run, and its actual results are written into the file as the
 //! expected ones.
 
-use super::description::{ControlPlane, Description};
+use super::description::Description;
+use super::options::ControlPlane;
 use crate::scenarios::file::{Batches, Scenario, Verdict};
+use crate::scenarios::limits::FILE_BYTES;
 use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::own_applications::longest;
@@ -12,12 +14,16 @@ use crate::scenarios::run::run;
 use crate::scenarios::source::Source;
 use crate::scenarios::step::Workload;
 use crate::scenarios::validate::validate;
-use crate::scenarios::words::{Span, Table};
+use crate::scenarios::words::{Destination, Span, Table};
 use crate::scenarios::write::write;
 use clap::ValueEnum;
 use kafka::era::Era;
+use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+
+/// The room that is left in a scenario file for its verdicts.
+const VERDICT_BYTES: u64 = 2_000;
 
 /// The incident that a new scenario simulates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
@@ -42,11 +48,16 @@ pub enum Incident {
     RackFailure,
 }
 
-/// Returns the text of a new scenario file. Its verdicts are the results of running it.
+/// Returns the text of a new scenario file, and the notes that a run of it prints. Its verdicts are the results of
+/// running it.
 ///
 /// # Errors
 /// If the scenario cannot be run.
-pub(super) fn text(incident: Incident, description: &Description, schema: &str) -> Result<String, Problem> {
+pub(super) fn text(
+    incident: Incident,
+    description: &Description,
+    schema: &str,
+) -> Result<(String, Vec<String>), Problem> {
     let mut value = match incident {
         Incident::BrokerKilled if !description.is_given => leader_killed(description.racks.len()),
         _ => with_traffic(incident, description)?,
@@ -55,17 +66,24 @@ pub(super) fn text(incident: Incident, description: &Description, schema: &str) 
     let verdicts = description.eras.iter().map(|era| (era.to_string(), json!("holds")));
     value["verdicts"] = verdicts.collect::<serde_json::Map<_, _>>().into();
     let source = Source::of("the new scenario", &value.to_string());
-    let ready = validate(parse(source)?, None, &[])?;
+    let in_users_terms = |problem| description.in_users_terms(problem);
+    let ready = parse(source).and_then(|parsed| validate(parsed, None, &[])).map_err(in_users_terms)?;
+    if write(ready.scenario()).len() as u64 > FILE_BYTES - VERDICT_BYTES {
+        return Err(Problem::new(format!("these topics do not fit a scenario file of {FILE_BYTES} bytes"))
+            .help("describe only the topics that matter to you"));
+    }
     let mut scenario = Scenario::clone(ready.scenario());
     let mut verdicts = Vec::new();
     for era in &ready.eras {
-        let result = run(&ready, era, 0, false)?;
+        let result = run(&ready, era, 0, false).map_err(|aborted| in_users_terms(aborted.into()))?;
         if let Some(unmet) = &result.unmet {
             return Err(Problem::new(format!(
-                "the new scenario cannot run to its end in Kafka {era}: {}",
+                "the simulation of this cluster with Kafka {era} does not reach the end of the incident: {}",
                 unmet.what
             ))
-            .help("if the traffic ended early, lower --rate or --record-size"));
+            .help(
+                "choose another --incident, or if the traffic ended early, lower --rate or --record-size",
+            ));
         }
         let line = era.release.line();
         let is_last_of_line = Era::parse(&line).is_ok_and(|last| last.release == era.release);
@@ -73,7 +91,7 @@ pub(super) fn text(incident: Incident, description: &Description, schema: &str) 
     }
     scenario.verdicts = Table(verdicts);
     scenario.schema = Some(schema.to_owned());
-    Ok(write(&scenario))
+    Ok((write(&scenario), ready.notes()))
 }
 
 /// Replaces an exact count of lost record batches in a verdict (such as "19 batches") with just "batches". The count
@@ -139,7 +157,9 @@ pub(in crate::cli) fn random_keys(producer: &str) -> Value {
 fn workload(description: &Description) -> Workload {
     let (rate, size) = description.traffic;
     let every = Span(Micros(1_000_000 / rate));
-    let workload = json!({ "by": "producer-1", "to": description.busy_topics, "every": every, "size": size });
+    let to: Vec<_> =
+        description.busy_topics.iter().map(|name| Destination(TopicPartition::any_of(name))).collect();
+    let workload = json!({ "by": "producer-1", "to": to, "every": every, "size": size });
     let workload: Workload = serde_json::from_value(workload).expect("the template is a valid workload");
     let seconds = (longest(&workload, 1).0 / 1_000_000).clamp(1, 3600);
     Workload { during: Some(Span(Micros(seconds * 1_000_000))), ..workload }
@@ -159,6 +179,8 @@ fn steps_of(incident: Incident, description: &Description) -> Result<(&'static s
             match description.control_plane {
                 Some(ControlPlane::Kraft) => json!([{ "kill": "controller" }, { "run_for": "30s" }]),
                 _ => {
+                    // The first broker that can be the controller is the controller at the start.
+                    let first = description.cluster["combined_brokers"][0].as_str().unwrap_or(first);
                     json!([{ "kill": "controller" }, { "run_for": "30s" }, { "restart": first }, { "run_for": "20s" }])
                 }
             },
@@ -174,6 +196,13 @@ fn steps_of(incident: Incident, description: &Description) -> Result<(&'static s
                     .help("add --racks, or give each broker's --server-properties")
             })?;
             ("A rack loses power", outage("power_off", json!(format!("rack {rack}")), "1m"))
+        }
+        Incident::NetworkCut
+            if others.is_empty() && description.control_plane == Some(ControlPlane::Combined) =>
+        {
+            return Err(
+                Problem::new("a cluster of one node has no link to cut").help("choose another --incident")
+            );
         }
         Incident::NetworkCut => {
             let rest: Vec<&str> = others.iter().map(String::as_str).chain(["zookeeper"]).collect();

@@ -1,8 +1,15 @@
 //! `trial new`: writes a scenario file from a template, and the JSON Schema for editors if it does not exist yet.
 
+mod brokers;
+mod controllers;
 mod description;
 mod import;
 mod incident;
+mod input;
+mod notes;
+mod options;
+mod release;
+mod servers;
 mod topics;
 
 use super::Outcome;
@@ -12,9 +19,10 @@ use crate::scenarios::file::schema;
 use crate::scenarios::problem::Problem;
 use crate::search::explore::found::{is_stream, write_whole};
 use clap::Args;
-use description::{Description, Options};
+use description::Description;
 pub(super) use incident::random_keys;
 use incident::{Incident, text};
+use options::Options;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
@@ -29,12 +37,14 @@ pub const SCHEMA: &str = "scenario.schema.json";
   trial new incidents/friday --brokers 5 --incident rolling-restart
   trial new prod --era 3.7 --brokers 6 --racks 3 --partitions 200 --consumers 4
   trial new outage --incident power-failure
+  trial new prod --server-properties broker.properties --server-properties controller.properties
+  trial new local --server-properties compose.yaml --topics topics.txt
 
-The new scenario file is ready to run, and `trial report` takes it. Without --era it simulates Kafka 4.4 with KRaft \
-and 3.9 with ZooKeeper. `trial help verbs`, `trial help conditions` and `trial help settings` list what the file can \
-contain.
-From your own files, only the settings that Trial simulates are copied, so no password is. The others are listed by \
-name. Options on the command line take precedence over the files.
+The new scenario file is ready to run, and `trial report` takes it. Without --era and files, it simulates Kafka 4.4 \
+with KRaft and 3.9 with ZooKeeper. `trial help verbs`, `trial help conditions` and `trial help settings` list what the \
+file can contain.
+From your own files, only the settings that Trial simulates are copied, so no password is. Notes name everything \
+else, and each assumption. Options on the command line take precedence over the files.
 `trial new` also writes the JSON Schema scenario.schema.json, unless that file exists. Editors use the schema for \
 completion and validation. `trial schema` prints it.")]
 pub struct New {
@@ -81,7 +91,7 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let (schema_file, schema_name) = schema_for(&path);
     let description = Description::of(&arguments.cluster, arguments.incident)?;
-    let text = crate::search::jobs::with_spinner("running the new scenario", || {
+    let (text, notes_of_run) = crate::search::jobs::with_spinner("running the new scenario", || {
         text(arguments.incident, &description, &schema_name)
     })?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
@@ -103,7 +113,8 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     if !schema_file.exists() {
         write_whole(&schema_file, &schema())?;
     }
-    for note in &description.notes {
+    let notes_of_run = notes_of_run.iter().filter(|_| description.is_given);
+    for note in description.notes.iter().chain(notes_of_run) {
         out.error(&format!("note: {}\n", wrapped(note, page() - 6).join("\n      ")));
     }
     if description.is_given {

@@ -1,129 +1,140 @@
-//! Reads the output of `kafka-topics.sh --describe`, of any release, with tabs or with spaces between the fields.
+//! The topics of a new scenario: the user's own with renumbered brokers, or else the topic `orders`.
 
-use crate::scenarios::limits::PARTITIONS;
+use super::brokers::{Brokers, USUAL};
+use super::import::{Importer, Settings};
+use super::input::{Input, Placement, Topic};
+use super::notes::{Notes, joined};
+use super::options::Options;
+use crate::cli::properties::Place;
+use crate::observers::trace::layout::counted;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
-use std::collections::{BTreeMap, BTreeSet};
+use crate::scenarios::validate::topic_name;
+use kafka::config::{ConfigKind, ThrottleSide, ThrottledReplicas};
+use kafka::coordinator::is_internal;
+use serde_json::{Map, Value, json};
 
-/// A described topic.
-#[derive(Default, PartialEq, Debug)]
-pub(super) struct Topic {
-    /// The number of partitions that the topic's first line states.
-    count: Option<usize>,
-    pub replicas: BTreeMap<usize, Vec<i32>>,
-    pub settings: Vec<(String, String)>,
+const DEFAULT_FACTOR: &str = "default.replication.factor";
+
+/// Returns whether a topic belongs to Kafka or to a tool, by the convention that its name starts with `__`.
+pub(super) fn is_reserved(name: &str) -> bool {
+    name.starts_with("__")
 }
 
-/// Returns the text after a label such as `Replicas:`.
-fn after<'a>(line: &'a str, label: &str) -> Option<&'a str> {
-    Some(line.split_once(label)?.1.trim_start_matches(' '))
-}
-
-/// Returns the word after a label, which is empty if the field is.
-fn field<'a>(line: &'a str, label: &str) -> Option<&'a str> {
-    after(line, label)?.split(char::is_whitespace).next()
-}
-
-fn ids(list: &str) -> Option<Vec<i32>> {
-    list.split(',').map(|id| id.parse().ok()).collect()
-}
-
-/// Splits `a=1,b=x,y` into its settings. A value can contain commas.
-fn settings(list: &str) -> Vec<(String, String)> {
-    let mut all: Vec<(String, String)> = Vec::new();
-    for part in list.split(',').map(str::trim) {
-        match (part.split_once('='), all.last_mut()) {
-            (Some((name, value)), _) => all.push((name.to_owned(), value.to_owned())),
-            (None, Some((_, value))) => *value += &format!(",{part}"),
-            (None, None) => {}
+/// Returns the `topics` of the scenario's cluster.
+pub(super) fn all(
+    options: &Options,
+    input: &Input,
+    brokers: &Brokers<'_>,
+    importer: &mut Importer,
+) -> Result<Map<String, Value>, Problem> {
+    let mut all = Map::new();
+    for (name, topic) in &input.topics {
+        topic_name(name)
+            .map_err(|problem| Problem { help: problem.help, ..topic.place.problem(problem.what) })?;
+        if is_reserved(name) && !is_internal(name) {
+            importer.notes.list(&topic.place, "these internal topics are left out", name);
+        } else {
+            all.insert(name.clone(), own(name, topic, brokers, importer)?);
         }
     }
-    all
+    let first = input.topics.iter().find(|(name, _)| !is_reserved(name));
+    match (first, &options.topics) {
+        (None, Some(file)) => {
+            return Err(Problem::new(format!("{} describes no topic of an application", file.display()))
+                .help("describe at least one topic whose name does not start with `__`"));
+        }
+        (None, None) => drop(all.insert("orders".to_owned(), orders(options, brokers, importer))),
+        (Some((_, topic)), _) if options.partitions.is_some() => {
+            return Err(topic
+                .place
+                .problem("your files have topics, but --partitions is for the topic `orders`"));
+        }
+        (Some(_), _) => {}
+    }
+    Ok(all)
 }
 
-/// Parses the topics by name. Lines that do not start with `Topic:`, such as a shell prompt, are skipped. A partition
-/// that is being reassigned gets its target replicas.
-pub(super) fn parse(source: &Source) -> Result<BTreeMap<String, Topic>, Problem> {
-    let mut topics: BTreeMap<String, Topic> = BTreeMap::new();
-    let text = source.text.replace("\r\n", "\n").replace('\r', "\n").replace('\u{a0}', " ");
-    for (number, line) in
-        (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| line.starts_with("Topic:"))
-    {
-        let invalid = || {
-            Problem::new(format!("{}:{number}: this line describes neither a topic nor a partition", source.name))
-                .help("expected a line such as `Topic: orders  Partition: 0  Leader: 1  Replicas: 1,2,3  Isr: 1,2,3`")
-        };
-        let count =
-            |label| field(line, label)?.parse::<usize>().ok().filter(|count| *count <= PARTITIONS as usize);
-        let topic = topics.entry(field(line, "Topic:").ok_or_else(invalid)?.to_owned()).or_default();
-        if line.contains("PartitionCount:") {
-            topic.count = Some(count("PartitionCount:").ok_or_else(|| {
-                invalid().help(format!("a topic can have at most {PARTITIONS} partitions"))
-            })?);
-            let list = after(line, "Configs:").unwrap_or_default();
-            topic.settings = settings(list.split("MarkedForDeletion").next().unwrap_or(list));
-            continue;
+fn own(name: &str, topic: &Topic, brokers: &Brokers<'_>, importer: &mut Importer) -> Result<Value, Problem> {
+    let mut settings = importer.simulated(&topic.settings, ConfigKind::Topic)?;
+    importer.origins.insert(name.to_owned(), topic.place.clone());
+    renumber_throttles(&mut settings, &topic.place, brokers, &mut importer.notes);
+    let mut spec = json!(settings);
+    match &topic.placement {
+        Placement::Assigned(assignment) => {
+            let new_id =
+                |id: &i32| brokers.new_id(*id).expect("each broker with a replica is in the cluster");
+            spec["assignment"] =
+                assignment.iter().map(|ids| Value::from_iter(ids.iter().map(new_id))).collect();
         }
-        let mut replicas = field(line, "Replicas:").and_then(ids).ok_or_else(invalid)?;
-        let removing = field(line, "Removing Replicas:").and_then(ids).unwrap_or_default();
-        replicas.retain(|id| !removing.contains(id));
-        topic.replicas.insert(count("Partition:").ok_or_else(invalid)?, replicas);
-    }
-    if topics.is_empty() {
-        return Err(Problem::new(format!("{} describes no topic", source.name))
-            .help("expected the output of `kafka-topics.sh --bootstrap-server HOST:PORT --describe`"));
-    }
-    for (name, topic) in &topics {
-        let count = topic.count.unwrap_or(0).max(topic.replicas.keys().last().map_or(1, |last| last + 1));
-        if let Some(missing) = (0..count).find(|number| !topic.replicas.contains_key(number)) {
-            return Err(Problem::new(format!(
-                "{} has no line for partition {missing} of `{name}`",
-                source.name
-            ))
-            .help("save the whole output of `kafka-topics.sh --describe`, without a filter"));
-        }
-        if topic.replicas.values().map(Vec::len).collect::<BTreeSet<_>>().len() > 1 {
-            return Err(Problem::new(format!(
-                "{}: the partitions of `{name}` differ in their number of replicas",
-                source.name
-            ))
-            .help("Trial creates a topic with one replication factor; edit the lines, or remove the topic"));
+        Placement::Counted { partitions, replicas } => {
+            let factor = replicas.or_else(|| brokers.shared.get(DEFAULT_FACTOR)?.parse().ok()).unwrap_or(1);
+            if factor > brokers.all.len() as u64 {
+                let brokers = counted(brokers.all.len() as u64, "broker", "brokers");
+                let what =
+                    format!("the topic `{name}` needs {factor} replicas, but the cluster has {brokers}");
+                return Err(topic
+                    .place
+                    .problem(what)
+                    .help("if you have more brokers, give their number with --brokers"));
+            }
+            spec["partitions"] =
+                json!(partitions.or_else(|| brokers.shared.get("num.partitions")?.parse().ok()).unwrap_or(1));
+            spec["replication-factor"] = json!(factor);
         }
     }
-    Ok(topics)
+    Ok(spec)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NEW: &str = "$ kafka-topics.sh --describe\nTopic: orders\tTopicId: x\tPartitionCount: 2\tReplicationFactor: 2\t\
-        Configs: cleanup.policy=compact,delete,min.insync.replicas=2\n\
-        \tTopic: orders\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\tElr: \tLastKnownElr: \n\
-        \tTopic: orders\tPartition: 1\tLeader: none\tReplicas: 3,2,1\tIsr: \tAdding Replicas: 3\tRemoving Replicas: 1\n";
-
-    #[test]
-    fn old_new_and_pasted_output_mean_the_same() {
-        let topics = parse(&Source::of("t", NEW)).unwrap();
-        assert_eq!(Vec::from_iter(topics["orders"].replicas.values().cloned()), [[1, 2], [3, 2]]);
-        assert_eq!(topics["orders"].settings[0], ("cleanup.policy".to_owned(), "compact,delete".to_owned()));
-        let old = NEW
-            .replacen("Topic: ", "Topic:", 1)
-            .replace("Count: ", "Count:")
-            .replace("Configs: ", "Configs:");
-        for text in [old, NEW.replace('\t', "    "), NEW.replace('\n', "\r\n")] {
-            assert_eq!(parse(&Source::of("t", &text)).unwrap(), topics, "{text}");
+/// Replaces the broker ids in a topic's lists of throttled replicas.
+fn renumber_throttles(settings: &mut Settings, place: &Place, brokers: &Brokers<'_>, notes: &mut Notes) {
+    for name in ThrottleSide::ALL.map(ThrottleSide::replicas_setting) {
+        let Some(list) = settings.get_mut(name) else { continue };
+        let Some(ThrottledReplicas::Listed(replicas)) = ThrottledReplicas::parse(list) else { continue };
+        *list = String::new();
+        let mut unknown = Vec::new();
+        for (partition, broker) in replicas.iter() {
+            match brokers.new_id(broker.0) {
+                Some(id) => *list += &format!("{}{partition}:{id}", if list.is_empty() { "" } else { "," }),
+                None => unknown.push(format!("{partition}:{}", broker.0)),
+            }
+        }
+        if !unknown.is_empty() {
+            notes.at(
+                place,
+                format!("{name} loses {}, because your files name no such broker", joined(unknown)),
+            );
         }
     }
+}
 
-    #[test]
-    fn incomplete_output_is_refused() {
-        let problem = |text: &str| parse(&Source::of("t", text)).unwrap_err().what;
-        assert_eq!(
-            problem(&NEW.replace("Count: 2", "Count: 3")),
-            "t has no line for partition 2 of `orders`"
-        );
-        assert!(problem(&NEW.replace("1,2\tIsr", "1,\tIsr")).starts_with("t:3: "));
-        assert_eq!(problem("orders\nbills"), "t describes no topic");
+/// Returns the topic `orders`. If the user has given broker settings, those decide its durability.
+fn orders(options: &Options, brokers: &Brokers<'_>, importer: &mut Importer) -> Value {
+    let (count, has_settings) = (brokers.all.len(), !options.server_properties.is_empty());
+    let mut topic = json!({ "partitions": options.partitions.unwrap_or(count as u64) });
+    let replicas = |count: usize| counted(count as u64, "replica", "replicas");
+    match brokers.shared.get(DEFAULT_FACTOR).and_then(|factor| factor.parse::<usize>().ok()) {
+        Some(factor) if factor > count => {
+            topic["replication-factor"] = json!(count);
+            let note = format!(
+                "{DEFAULT_FACTOR} is more than the number of brokers, so Kafka cannot create a topic with it. The topic \
+                 orders is given {}; if you have more brokers, give their number with --brokers",
+                replicas(count)
+            );
+            importer.notes.at(&importer.origins[DEFAULT_FACTOR], note);
+        }
+        Some(1..) => {}
+        Some(0) | None => {
+            topic["replication-factor"] = json!(count.min(USUAL));
+            if has_settings {
+                let given = replicas(count.min(USUAL));
+                importer.notes.add(format!(
+                    "the topic orders is given {given}; use --topics to describe your own topics"
+                ));
+            }
+        }
     }
+    if !has_settings && count >= USUAL {
+        topic["min.insync.replicas"] = json!(2);
+    }
+    topic
 }

@@ -171,7 +171,12 @@ impl Verb<SetBroker> for verb::SetBroker {
         for name in set.settings.names() {
             if reconfiguration(name) == Reconfiguration::NotHere {
                 let what = format!("Kafka can change `{name}` dynamically, but Trial does not simulate that");
-                let help = "set the value at startup instead, in `cluster.brokers` or `cluster.settings`";
+                let help = match name {
+                    "replica.alter.log.dirs.io.max.bytes.per.second" => {
+                        "give `move_replica` a `throttle` instead"
+                    }
+                    _ => "set the value at startup instead, in `cluster.brokers` or `cluster.settings`",
+                };
                 return Err((path.key("settings").name(name), Problem::new(what).help(help)));
             }
         }

@@ -1,0 +1,210 @@
+//! Finds the Kafka servers among the services of a Docker Compose file, and reads their settings.
+
+use super::images::{self, Image};
+use super::variables::{self, Values, substituted};
+use super::yaml::{self, Yaml};
+use super::{Node, Origin, check_count, is_only_of_brokers};
+use crate::cli::new::notes::Notes;
+use crate::cli::properties::{self, Property, last_of_each_name};
+use crate::scenarios::limits::BROKERS;
+use crate::scenarios::problem::Problem;
+use std::path::{Path, PathBuf};
+
+/// The longest chain of `extends`.
+const MOST_EXTENDED: usize = 10;
+/// Kafka's command-line tools. A service that runs one of them uses Kafka's image without being a server.
+const TOOLS: [&str; 5] = ["kafka-topics", "kafka-console", "kafka-configs", "kafka-acls", "kafka-ready"];
+/// The scripts with which the images start a server.
+const STARTERS: [&str; 3] = ["kafka-server-start", "docker/run", "run.sh"];
+
+/// How sure it is that a service is a Kafka server. Only the surest services of a file are taken.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    None,
+    /// The service has a broker setting, as an application might.
+    Setting,
+    /// The service is a server, but starts only with a Compose profile.
+    ServerOfProfile,
+    Server,
+}
+
+/// A service, preceded by those that it extends.
+struct Service(Vec<Yaml>);
+
+/// Returns the path of a file that `value` names, which is relative to the file that has `value`.
+fn beside(value: &Yaml, name: &str) -> PathBuf {
+    Path::new(&*value.place.file).with_file_name("").join(name)
+}
+
+fn has_environment(value: &Yaml) -> bool {
+    value.get("environment").or(value.get("env_file")).is_some()
+}
+
+impl Service {
+    fn of(own: &Yaml, document: &Yaml) -> Result<Service, Problem> {
+        let (mut chain, mut other_file) = (vec![own.clone()], None);
+        while let Some(extends) = chain[0].get("extends") {
+            if chain.len() > MOST_EXTENDED {
+                return Err(extends.place.problem("the services extend each other in a circle"));
+            }
+            if let Some(file) = extends.text_at(&["file"]) {
+                let source = properties::source(&beside(extends, file), "Compose");
+                other_file = yaml::parse(&*source.map_err(|error| extends.place.problem(error))?)?.pop();
+            }
+            let name = extends.text().or(extends.text_at(&["service"])).unwrap_or_default();
+            let base = other_file.as_ref().unwrap_or(document).at(&["services", name]);
+            let base =
+                base.ok_or_else(|| extends.place.problem(format!("there is no service `{name}` to extend")))?;
+            chain.insert(0, base.clone());
+        }
+        Ok(Service(chain))
+    }
+
+    fn at(&self, keys: &[&str]) -> Option<&Yaml> {
+        self.0.iter().rev().find_map(|service| service.at(keys))
+    }
+
+    fn items<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a Yaml> {
+        self.0.iter().filter_map(move |service| service.get(key)).flat_map(Yaml::items)
+    }
+
+    /// Returns the service's `entrypoint` and `command` as one text.
+    fn command(&self) -> String {
+        ["entrypoint", "command"].iter().filter_map(|key| self.at(&[key])).map(Yaml::as_setting).collect()
+    }
+
+    /// Returns the service's variables, and the error about the first `env_file` that cannot be read.
+    fn variables(&self, known: &Values, notes: &mut Notes) -> (Vec<Property>, Option<Problem>) {
+        let (mut all, mut unread) = (Vec::new(), None);
+        for entry in self.items("env_file") {
+            let name = entry.text().or(entry.text_at(&["path"])).unwrap_or_default();
+            let name = substituted(Property::new("env_file", name, &entry.place), known, notes).value;
+            match properties::source(&beside(entry, &name), "variables") {
+                Ok(source) => all.extend(variables::parse(&source, known, notes)),
+                Err(error) if entry.text_at(&["required"]) == Some("false") => notes.at(&entry.place, error),
+                Err(error) => unread = unread.or(Some(entry.place.problem(error))),
+            }
+        }
+        for item in self.items("environment") {
+            let in_list = item.text().map(|text| match text.split_once('=') {
+                Some((name, value)) => (name, Some(value.to_owned()), item),
+                None => (text, None, item),
+            });
+            let in_map =
+                item.entries().map(|(name, it)| (name, (!it.is_null()).then(|| it.as_setting()), it));
+            for (name, value, entry) in in_map.chain(in_list) {
+                // A variable without a value takes it from the shell that runs Compose.
+                let value = value.unwrap_or_else(|| format!("${{{name}}}"));
+                all.push(substituted(Property::new(name.trim(), &value, &entry.place), known, notes));
+            }
+        }
+        (last_of_each_name(all), unread)
+    }
+
+    fn evidence(&self, image: Option<Image<'_>>, settings: &[Property]) -> Evidence {
+        // Confluent's examples set the mandatory variables to `ignored` in services that only run a tool.
+        let has = |name: &str| settings.iter().any(|it| it.name == name && it.value != "ignored");
+        let (command, is_kafka) = (self.command(), image.is_some_and(Image::is_kafka));
+        let runs = |programs: &[&str]| programs.iter().any(|program| command.contains(program));
+        let has_id = has("node.id") || has("broker.id");
+        let is_reachable = has("listeners") || has("advertised.listeners");
+        let is_server = has("process.roles")
+            || (has("zookeeper.connect") && (has_id || is_reachable))
+            || (is_kafka && (command.is_empty() || has_id || is_reachable || runs(&STARTERS)));
+        match is_server {
+            _ if runs(&TOOLS) && !runs(&STARTERS) => Evidence::None,
+            true if self.at(&["profiles"]).is_some() => Evidence::ServerOfProfile,
+            true => Evidence::Server,
+            false if settings.iter().any(|it| has(&it.name) && is_only_of_brokers(&it.name)) => {
+                Evidence::Setting
+            }
+            false => Evidence::None,
+        }
+    }
+
+    /// Names the parts of a server's service that may change its settings, but that are not read.
+    fn note_unread(&self, notes: &mut Notes) {
+        if let Some(command) = self.at(&["command"]).or(self.at(&["entrypoint"])) {
+            notes.at(&command.place, "settings that this command passes to Kafka are not read");
+        }
+        let target = |volume: &Yaml| volume.get("target").unwrap_or(volume).as_setting();
+        for volume in self.items("volumes") {
+            if ["server.properties", "/mnt/shared/config"].iter().any(|name| target(volume).contains(name)) {
+                notes.at(
+                    &volume.place,
+                    "the settings in this volume are not read; give them with --server-properties",
+                );
+            }
+        }
+    }
+
+    /// Returns the number of containers of the service.
+    fn replicas(&self, known: &Values, notes: &mut Notes) -> Result<usize, Problem> {
+        let Some(given) = self.at(&["deploy", "replicas"]).or(self.at(&["scale"])) else { return Ok(1) };
+        let count = substituted(Property::new("replicas", &given.as_setting(), &given.place), known, notes);
+        let count = count.value.parse().ok().filter(|count| *count <= BROKERS as usize);
+        count.ok_or_else(|| given.place.problem(format!("expected a number of containers up to {BROKERS}")))
+    }
+}
+
+/// Returns the Kafka servers of a Compose file. It may also be a part of one: services without the key `services`, or
+/// the keys of one service, which then describe all brokers as a `server.properties` does.
+pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Problem> {
+    let (services, origin): (Vec<(&str, &Yaml)>, _) = match document.get("services") {
+        Some(services) => (services.entries().collect(), Origin::Service),
+        None if has_environment(document) => (vec![("", document)], Origin::File),
+        None => (document.entries().filter(|(_, value)| has_environment(value)).collect(), Origin::Service),
+    };
+    if let Some(include) = document.get("include") {
+        notes.at(&include.place, "included files are not read; give each with --server-properties");
+    }
+    let known = dot_env(document)?;
+    let mut candidates = Vec::new();
+    for (name, own) in services {
+        let (service, mut own_notes) = (Service::of(own, document)?, Notes::default());
+        let (variables, unread) = service.variables(&known, &mut own_notes);
+        let named = service.at(&["image"]).map(|it| Property::new("image", &it.as_setting(), &it.place));
+        let named = named.map(|image| substituted(image, &known, &mut own_notes));
+        let image = named.as_ref().map(|image| Image::parse(&image.value));
+        let mut settings = images::settings(variables, image, &mut own_notes);
+        let evidence = service.evidence(image, &settings);
+        if let Some(image) = image {
+            images::add_single_node(&mut settings, image, &own.place, &mut own_notes);
+        }
+        let release =
+            image.and_then(Image::release).zip(named.as_ref()).map(|(it, image)| (it, image.place.clone()));
+        let node = Node { place: own.place.clone(), origin, properties: settings, release };
+        candidates.push((evidence, name, service, node, own_notes, unread));
+    }
+    let surest = candidates.iter().map(|(evidence, ..)| *evidence).fold(Evidence::Setting, Ord::max);
+    let mut nodes = Vec::new();
+    for (evidence, name, service, node, own_notes, unread) in candidates {
+        // Without its variables, a service may be a server although nothing shows it.
+        if let Some(problem) = unread.filter(|_| evidence == surest || surest == Evidence::Setting) {
+            return Err(problem);
+        }
+        let count = if evidence == surest { service.replicas(&known, notes)? } else { 0 };
+        if count > 0 {
+            notes.append(own_notes);
+            service.note_unread(notes);
+            check_count(nodes.len() + count, &node.place)?;
+            nodes.extend(std::iter::repeat_n(node, count));
+        } else if evidence >= Evidence::ServerOfProfile {
+            notes.list(&node.place, "left out, because these services do not start by default", name);
+        } else {
+            notes.list(&node.place, "not read, because these services are not Kafka servers", name);
+        }
+    }
+    Ok(nodes)
+}
+
+/// Reads the file `.env` beside a Compose file, from which Compose takes the values for `${NAME}`.
+fn dot_env(document: &Yaml) -> Result<Values, Problem> {
+    let path = beside(document, ".env");
+    if !path.is_file() {
+        return Ok(Values::new());
+    }
+    let all =
+        variables::parse(&*properties::source(&path, "variables")?, &Values::new(), &mut Notes::default());
+    Ok(all.into_iter().map(|variable| (variable.name, variable.value)).collect())
+}

@@ -1,0 +1,215 @@
+//! Reads YAML documents into trees that know their lines, with aliases and merge keys resolved.
+//!
+//! Every scalar stays text, because Kafka parses the values of its settings itself.
+
+use crate::cli::properties::{Place, plain_text};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::Source;
+use saphyr_parser::{Event, Parser, ScalarStyle};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// The deepest nesting of lists and maps, including what aliases add.
+const DEEPEST: usize = 100;
+/// The most bytes that the copies for anchors and aliases may take. A few lines of aliases can stand for gigabytes.
+const MOST_COPIED: usize = 50_000_000;
+
+/// A value in a YAML document.
+#[derive(Clone, Debug)]
+pub(super) struct Yaml {
+    /// The line of the value, or of its key.
+    pub place: Place,
+    value: Value,
+}
+
+#[derive(Clone, Debug)]
+enum Value {
+    Null,
+    Text(String),
+    List(Vec<Yaml>),
+    Map(BTreeMap<String, Yaml>),
+}
+
+impl Yaml {
+    /// Returns the value of a key. A key whose value is null counts as missing.
+    pub fn get(&self, key: &str) -> Option<&Yaml> {
+        let Value::Map(entries) = &self.value else { return None };
+        entries.get(key).filter(|value| !value.is_null())
+    }
+
+    /// Follows a path of keys.
+    pub fn at(&self, keys: &[&str]) -> Option<&Yaml> {
+        keys.iter().try_fold(self, |value, key| value.get(key))
+    }
+
+    pub fn is_null(&self) -> bool {
+        matches!(self.value, Value::Null)
+    }
+
+    /// Returns the text of a scalar.
+    pub fn text(&self) -> Option<&str> {
+        if let Value::Text(text) = &self.value { Some(text) } else { None }
+    }
+
+    /// Returns the scalar at a path of keys.
+    pub fn text_at(&self, keys: &[&str]) -> Option<&str> {
+        self.at(keys)?.text()
+    }
+
+    /// Returns the value of a setting. YAML takes a template's `{{ name }}` for a map, which stays a placeholder here.
+    pub fn as_setting(&self) -> String {
+        match &self.value {
+            Value::Null => String::new(),
+            Value::Text(text) => text.clone(),
+            Value::List(items) => items.iter().map(Yaml::as_setting).collect::<Vec<_>>().join(","),
+            Value::Map(_) => "{{ }}".to_owned(),
+        }
+    }
+
+    /// Returns the items of a list. Any other value is its own only item.
+    pub fn items(&self) -> &[Yaml] {
+        if let Value::List(items) = &self.value { items } else { std::slice::from_ref(self) }
+    }
+
+    /// Returns the entries of a map, sorted by key. Any other value has none.
+    pub fn entries(&self) -> impl Iterator<Item = (&str, &Yaml)> {
+        let entries = if let Value::Map(entries) = &self.value { Some(entries) } else { None };
+        entries.into_iter().flatten().map(|(key, value)| (key.as_str(), value))
+    }
+
+    /// Returns about how many bytes the value takes, and how deeply it is nested.
+    fn size(&self) -> (usize, usize) {
+        let add = |(bytes, depth): (usize, usize), (key, child): (&str, &Yaml)| {
+            let (own_bytes, own_depth) = child.size();
+            (bytes + key.len() + own_bytes, depth.max(own_depth + 1))
+        };
+        let own = (size_of::<Yaml>() + self.text().map_or(0, str::len), 0);
+        match &self.value {
+            Value::List(items) => items.iter().map(|item| ("", item)).fold(own, add),
+            _ => self.entries().fold(own, add),
+        }
+    }
+}
+
+/// Builds a map from its keys and values, which alternate in `children`.
+fn map(children: Vec<Yaml>) -> Result<Value, Problem> {
+    let (mut entries, mut merged) = (BTreeMap::new(), Vec::new());
+    let mut children = children.into_iter();
+    while let Some((key, value)) = children.next().zip(children.next()) {
+        let name = key.text().unwrap_or_default().to_owned();
+        if name == "<<" {
+            merged.push(value);
+            continue;
+        }
+        // The last of two values for a setting counts. Two services with one name are a mistake that loses a broker.
+        let earlier: Option<Yaml> = entries.insert(name, Yaml { place: key.place.clone(), ..value });
+        if let Some(earlier) = earlier.filter(|earlier| earlier.entries().next().is_some()) {
+            return Err(key.place.problem(format!("this key is already in line {}", earlier.place.line)));
+        }
+    }
+    for (name, value) in merged.iter().flat_map(Yaml::items).flat_map(Yaml::entries) {
+        entries.entry(name.to_owned()).or_insert_with(|| value.clone());
+    }
+    Ok(Value::Map(entries))
+}
+
+/// A list or a map whose end has not been read yet.
+struct Open {
+    place: Place,
+    anchor: usize,
+    children: Vec<Yaml>,
+}
+
+/// Parses all documents of a file, except empty ones.
+pub(super) fn parse(source: &Source) -> Result<Vec<Yaml>, Problem> {
+    let (text, file) = (plain_text(source), Arc::from(source.name.as_str()));
+    let line = |line| Place { file: Arc::clone(&file), line };
+    let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
+    let (mut anchors, mut copied) = (BTreeMap::<usize, Yaml>::new(), 0);
+    for event in Parser::new_from_str(&text) {
+        let (event, span) = event.map_err(|error| {
+            line(error.marker().line()).problem(format!("this is not valid YAML: {}", error.info()))
+        })?;
+        let place = line(span.start.line());
+        let too_deep = || place.problem(format!("the YAML is nested more than {DEEPEST} levels deep"));
+        let mut copy = |original: &Yaml, level: usize| {
+            let (bytes, depth) = original.size();
+            copied += bytes;
+            if copied > MOST_COPIED {
+                return Err(place.problem(format!("the aliases expand to more than {MOST_COPIED} bytes")));
+            }
+            if level + depth > DEEPEST { Err(too_deep()) } else { Ok(original.clone()) }
+        };
+        let (complete, anchor) = match event {
+            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() == DEEPEST => {
+                return Err(too_deep());
+            }
+            Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
+                open.push(Open { place: place.clone(), anchor, children: Vec::new() });
+                continue;
+            }
+            Event::SequenceEnd | Event::MappingEnd => {
+                let Open { place, anchor, children } = open.pop().expect("each end follows a start");
+                let is_map = matches!(event, Event::MappingEnd);
+                (Yaml { place, value: if is_map { map(children)? } else { Value::List(children) } }, anchor)
+            }
+            Event::Scalar(text, style, anchor, _) => {
+                let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
+                let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
+                (Yaml { place: place.clone(), value }, anchor)
+            }
+            Event::Alias(anchor) => {
+                let original = anchors.get(&anchor);
+                (
+                    copy(
+                        original.ok_or_else(|| place.problem("this alias is inside its own anchor"))?,
+                        open.len(),
+                    )?,
+                    0,
+                )
+            }
+            _ => continue,
+        };
+        // The parser numbers the anchors from 1.
+        if anchor > 0 {
+            anchors.insert(anchor, copy(&complete, 0)?);
+        }
+        match open.last_mut() {
+            Some(parent) => parent.children.push(complete),
+            None if complete.is_null() => {}
+            None => documents.push(complete),
+        }
+    }
+    Ok(documents)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Result<Vec<Yaml>, String> {
+        parse(&Source::of("y", text)).map_err(|problem| problem.what)
+    }
+
+    #[test]
+    fn own_keys_override_merged_ones_and_earlier_merges_later_ones() {
+        let all =
+            read("---\n---\na: &a {x: 1, y: 1}\nb: &b {y: 2, z: 2}\nc:\n  x: 03\n  <<: [*a, *b]\n").unwrap();
+        let entries = all[0].get("c").unwrap().entries();
+        let entries = entries.map(|(key, value)| format!("{} {key}={}", value.place, value.as_setting()));
+        assert_eq!(Vec::from_iter(entries), ["y:6 x=03", "y:3 y=1", "y:4 z=2"]);
+    }
+
+    #[test]
+    fn aliases_cannot_exhaust_the_memory_or_the_stack() {
+        let levels = |count: usize, width: usize| -> String {
+            let level =
+                |n: usize| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); width].join(","));
+            format!("a0: &a0 {}\n{}", "x".repeat(1000), (1..count).map(level).collect::<String>())
+        };
+        assert!(read(&levels(30, 10)).unwrap_err().contains("the aliases expand"));
+        assert!(read(&levels(200, 1)).unwrap_err().contains("levels deep"));
+        assert!(read("a: &a [*a]").is_err());
+        assert_eq!(read("a:\n  b: 1\na:\n  b: 2").unwrap_err(), "y:3: this key is already in line 1");
+    }
+}
