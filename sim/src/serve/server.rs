@@ -203,7 +203,7 @@ impl<'a> Server<'a> {
             let limit = limit >> 20;
             (self.notify)(Notice::Warning(format!(
                 "the server has reached its limit of {limit} MiB, and refuses new records and partitions. Raise \
-                 `--memory`, or shorten the topics' retention"
+                 `--memory`, shorten the topics' retention, delete topics, or reset the cluster"
             )));
         }
         (std::mem::replace(&mut self.is_memory_full, is_full) != is_full)

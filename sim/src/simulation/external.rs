@@ -159,6 +159,14 @@ impl World {
             && (self.nodes.slot(broker).status == Status::Down || self.nodes.is_closed(broker, Channel::Data))
     }
 
+    /// Frees the memory of deleted records before the brokers remove their files. Returns at once if there are none.
+    pub(crate) fn discard_deleted_records(&mut self) {
+        for (_, node) in self.nodes.broker_nodes() {
+            self.kernel.machines[usize::from(node.0)].disk.discard_deleted_files();
+        }
+        self.checks.forget_batches_of_deleted_topics(self.nodes.now);
+    }
+
     /// Adds an input from outside the simulation to the run's hash, as an event of its own.
     pub(crate) fn hash_external(&mut self, input: &[u8]) {
         let node = self.nodes.all_clients.expect("the cluster accepts external clients");

@@ -22,6 +22,7 @@
 //! simplification, a bad sector makes a whole file unreadable.
 
 pub(crate) mod accesses;
+mod discard;
 mod entries;
 mod file;
 pub(crate) mod listing;
@@ -103,6 +104,8 @@ pub struct SimDisk {
     /// An upper bound on the number of unused files that still occupy memory. A file is unused once it is both closed
     /// and deleted.
     garbage: u32,
+    /// Whether a file or directory was marked for deletion since [`SimDisk::discard_deleted_files`] last ran.
+    has_marked_files: bool,
     /// The incarnation number of the machine's process: it starts at 1 and grows with each restart. Every file handle
     /// ([`FileId`]) contains this number, so that a handle from before a restart can be detected.
     life: u32,
@@ -138,6 +141,7 @@ impl SimDisk {
             write_back: WriteBack::default(),
             wall: Timestamp::default(),
             garbage: 0,
+            has_marked_files: false,
             life: 1,
             journal: Journal::default(),
             broken: false,

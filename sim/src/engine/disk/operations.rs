@@ -1,6 +1,7 @@
 //! The file operations that a simulated process performs on its machine's disk.
 
 use super::accesses::Access;
+use super::discard::is_marked_for_deletion;
 use super::entries::Entry;
 use super::file::File;
 use super::{NAME_COST, SimDisk, Truncation};
@@ -174,6 +175,7 @@ impl Disk for SimDisk {
             (_, replaced) => replaced.is_some(),
         };
         Arc::make_mut(&mut self.tree).rename(from, to, self.write_back.now)?;
+        self.has_marked_files |= is_marked_for_deletion(to);
         self.may_be_garbage(u32::from(replaced));
         Ok(())
     }

@@ -36,6 +36,7 @@ pub(super) struct Front<'a> {
     lists: VecDeque<(u64, String)>,
     /// Whether each broker accepts connections, as last reported to `outside`.
     listening: BTreeMap<BrokerId, bool>,
+    is_memory_full: bool,
 }
 
 struct Connection {
@@ -59,6 +60,7 @@ impl<'a> Front<'a> {
             heartbeats: Heartbeats::default(),
             horizon: Time::ZERO,
             lists: VecDeque::new(),
+            is_memory_full: false,
             listening: setup.addresses.keys().map(|broker| (*broker, true)).collect(),
         }
     }
@@ -80,6 +82,7 @@ impl<'a> Front<'a> {
             }
             Input::Report { json } => self.outside.output(Output::Reported(world.report_application(&json))),
             Input::MemoryFull(is_full) => {
+                self.is_memory_full = is_full;
                 self.translator.set_memory_full(is_full);
                 world.checks.set_memory_full(is_full);
                 let state =
@@ -188,6 +191,9 @@ impl Driver for Front<'_> {
             // Look for arrivals first: an injected fault can close connections without causing a simulation event.
             while let Some(event) = world.next_external() {
                 self.on_arrival(world, event);
+            }
+            if self.is_memory_full {
+                world.discard_deleted_records();
             }
             let heartbeat = self.heartbeats.next_round();
             if world.step_unfollowed(until.min(self.horizon).min(heartbeat)).is_some() {

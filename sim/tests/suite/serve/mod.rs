@@ -198,13 +198,14 @@ fn a_reset_and_the_deletion_of_a_topic_free_the_memory_limit() {
     fill();
     assert_eq!(server.post("/reset", "").0, 200);
     fill();
-    server.steps(r#"[{"delete_topic": {"topic": "large"}}, {"skip": "2m"}]"#);
+    server.steps(r#"[{"delete_topic": {"topic": "large"}}, {"skip": "2s"}]"#);
     server.steps(CREATE);
     let mut client = server.client(0, "shop");
-    while client.produce("large", 1, "small").unwrap().0 != 0 {
-        server.steps(r#"[{"run_for": "20ms"}]"#);
-        assert!(server.get("/state")["time_ms"].as_u64().unwrap() < 180_000, "the memory stays full");
-    }
+    // The server measures its memory in real time.
+    server.retry(|| {
+        server.steps(r#"[{"run_for": "100ms"}]"#);
+        client.produce("large", 1, "small").unwrap().0
+    });
 }
 
 #[test]

@@ -13,12 +13,17 @@ use std::collections::{BTreeMap, BTreeSet};
 const LEAST_REQUESTS: u64 = 4096;
 
 impl Checks {
+    /// Forgets deleted batches at once if a topic was deleted.
+    pub(crate) fn forget_batches_of_deleted_topics(&mut self, now: Time) {
+        if std::mem::take(&mut self.external.has_deleted_topic) {
+            self.forget_deleted_batches(now);
+        }
+    }
+
     /// Forgets deleted batches if enough requests have arrived. The interval grows with the ledger, so that the cost
-    /// per request stays constant. A deleted topic is forgotten at the next request, which may need its memory.
+    /// per request stays constant.
     pub(super) fn forget_if_due(&mut self, now: Time) {
-        if std::mem::take(&mut self.external.has_deleted_topic)
-            || self.external.requests >= self.external.forget_at.max(LEAST_REQUESTS)
-        {
+        if self.external.requests >= self.external.forget_at.max(LEAST_REQUESTS) {
             self.forget_deleted_batches(now);
             let interval = LEAST_REQUESTS.max(self.ledger.external_sends().len() as u64 / 8);
             self.external.forget_at = self.external.requests + interval;

@@ -50,7 +50,7 @@ pub(super) struct External {
     counts: Counts,
     /// The checkers next discard their data about deleted records when `requests` reaches this value.
     forget_at: u64,
-    /// Whether a topic was deleted since the checkers last discarded such data.
+    /// Whether a topic was deleted since the last call of [`Checks::forget_batches_of_deleted_topics`].
     has_deleted_topic: bool,
 }
 
