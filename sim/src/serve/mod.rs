@@ -1,8 +1,8 @@
 //! `trial serve`: runs a session in real time, on real sockets.
 //!
-//! One thread does all I/O with tokio: the brokers' ports (`ports`, `connection`), the control API (`control`), `signals`
-//! and the user's `command`. It sends [`Message`]s to the calling thread, which owns the cluster (`server`) and lets
-//! virtual time follow the wall clock (`pace`).
+//! One thread does all I/O with tokio: the brokers' ports (`ports`, `connection`), the control API (`control`),
+//! `signals` and the user's `command`. It sends [`Message`]s to the calling thread, which owns the cluster (`server`)
+//! and lets virtual time follow the wall clock (`pace`).
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the server runs in real time")]
 

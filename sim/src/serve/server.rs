@@ -217,8 +217,8 @@ impl<'a> Server<'a> {
         (self.notify)(Notice::Warning(format!("a connection was closed: {reason}{last}")));
     }
 
-    /// Returns the next action during a `skip` step. Other lists of steps, queries and signals are handled. The requests
-    /// of clients wait, because their timeouts and heartbeats follow the wall clock.
+    /// Returns the next action during a `skip` step. Other lists of steps, queries and signals are handled. The
+    /// requests of clients wait, because their timeouts and heartbeats follow the wall clock.
     fn next_in_skip(&mut self, now: Time) -> Next {
         loop {
             // A message of another kind is always handled before the next one is received, so it is the last.

@@ -4,8 +4,8 @@
 //! latencies and counters of traffic change all the time, so they are sampled: at each line of the story, at each fault
 //! or change of a role, and otherwise four times per second of simulated time.
 //!
-//! A reading visits every partition, group and transactional id. A cluster with very many of them is therefore read less
-//! often, except at faults.
+//! A reading visits every partition, group and transactional id. A cluster with very many of them is therefore read
+//! less often, except at faults.
 
 use super::details::{Details, Machines, all_nodes};
 use super::{Timeline, TimelineContext};

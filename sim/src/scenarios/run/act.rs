@@ -1,8 +1,8 @@
 //! Functions that scenario steps share. They resolve a role such as `leader of orders-0` to a node, and check that
 //! node's status. They also add headings to the printed timeline of the run.
 //!
-//! A step takes no virtual time. Its effects occur during later steps that wait. Only an operator's steps wait for their
-//! own work (see the `stages` module).
+//! A step takes no virtual time. Its effects occur during later steps that wait. Only an operator's steps wait for
+//! their own work (see the `stages` module).
 
 use super::observe::ClusterView;
 use super::{Runner, Stop};

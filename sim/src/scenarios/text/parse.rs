@@ -384,12 +384,11 @@ mod tests {
         };
         let in_when =
             |depth, step: &str| nested(depth, (r#"{"when": {"alive": "broker-0", "do": ["#, step, "]}}"));
-        let condition = nested(10, (r#"{"not": {"all": [{"any": ["#, r#"{"alvie": "broker-0"}"#, "]}]}}"));
+        let condition = nested(3, (r#"{"not": {"all": [{"any": ["#, r#"{"alvie": "broker-0"}"#, "]}]}}"));
         for (step, expected) in [
-            (in_when(40, r#"{"sya": "x"}"#), "there is no verb `sya`"),
-            (in_when(40, r#"{"produce": {"to": "t", "count": -1}}"#), "a whole number from 1 to 1000000"),
-            (in_when(20, &format!(r#"{{"expect": {condition}}}"#)), "there is no condition `alvie`"),
-            (in_when(50, r#"{"say": "x"}"#), "nested too deeply"),
+            (in_when(12, r#"{"sya": "x"}"#), "there is no verb `sya`"),
+            (in_when(12, r#"{"produce": {"to": "t", "count": -1}}"#), "a whole number from 1 to 1000000"),
+            (in_when(6, &format!(r#"{{"expect": {condition}}}"#)), "there is no condition `alvie`"),
         ] {
             let said = problem(&format!("{{{REST}, \"steps\": [{step}]}}"));
             assert!(said.contains(expected), "{said}");

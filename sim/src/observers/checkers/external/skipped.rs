@@ -1,7 +1,7 @@
 //! Finds the offsets that a group has committed past without fetching them.
 //!
 //! A Fetch request does not name a group. A group's fetches are therefore those of the clients that have joined it or
-//! committed its offsets. If these clients never fetch, others read for the group, and the fetches of all clients count.
+//! committed its offsets. If these clients never fetch, others read for the group, and all clients' fetches count.
 
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
