@@ -17,6 +17,7 @@ use kafka::consumer::member::Member;
 use kafka::consumer::subscription_state::FetchState;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
+use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::TransactionState;
@@ -24,6 +25,9 @@ use std::collections::BTreeMap;
 
 /// A printed stall that returns within this time is not printed again.
 const MEMORY: Micros = Micros(30_000_000);
+
+/// A request without a response: its broker and, for a Produce request, a partition that it writes to.
+pub(super) type Unanswered = (NodeId, Option<TopicPartition>);
 
 /// What a stalled client needs.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -36,6 +40,7 @@ enum Need {
     Markers,
     ProducerId,
     Connection,
+    Response,
     EndOfThrottle,
     ToolResult,
 }
@@ -73,8 +78,13 @@ pub(super) struct Stalls(BTreeMap<(NodeId, Need, Option<TopicPartition>), Seen>)
 
 impl Stalls {
     /// Checks one client, and returns the stalls to print now. `is_explained` says that a line already explains a
-    /// current wait of the client. `silent` has the brokers that have not responded to it since the previous check.
-    pub fn update(&mut self, context: &WaitContext<'_>, is_explained: bool, silent: &[NodeId]) -> Vec<Wait> {
+    /// current wait of the client. `silent` has its requests that were already in flight at the previous check.
+    pub fn update(
+        &mut self,
+        context: &WaitContext<'_>,
+        is_explained: bool,
+        silent: &[Unanswered],
+    ) -> Vec<Wait> {
         let now = context.nodes.now;
         let (mut printed, mut due) = (Vec::new(), Vec::new());
         for Stall { need, progress, wait } in context.stalls(silent) {
@@ -104,7 +114,7 @@ impl Stalls {
 
 impl WaitContext<'_> {
     /// Returns the client's stalls whose cause is known.
-    fn stalls(&self, silent: &[NodeId]) -> Vec<Stall> {
+    fn stalls(&self, silent: &[Unanswered]) -> Vec<Stall> {
         let now = self.nodes.now;
         let (obstacles, mut stalls) = match &*self.nodes.slot(self.client).process {
             Process::Producer(producer) => (producer.obstacles(now), Vec::new()),
@@ -113,12 +123,39 @@ impl WaitContext<'_> {
             _ => return Vec::new(),
         };
         stalls.extend(obstacles.iter().filter_map(|obstacle| self.of_obstacle(obstacle, silent)));
+        stalls.extend(silent.iter().find_map(|(broker, written)| self.slow_write(*broker, (*written)?)));
         stalls
     }
 
-    fn of_obstacle(&self, obstacle: &Obstacle, silent: &[NodeId]) -> Option<Stall> {
+    /// Describes how far a Produce request has got on a running broker.
+    fn slow_write(&self, leader: NodeId, partition: TopicPartition) -> Option<Stall> {
+        let broker = self.nodes.broker(leader)?;
+        let is_delayed = broker.delayed_operations(ApiKey::Produce).is_some_and(|count| count > 0);
+        let uncommitted =
+            broker.replica(partition).filter(|view| view.high_watermark < view.log.end_offset());
+        let why = match uncommitted.filter(|_| is_delayed) {
+            Some(view) => match lagging_member(&view).and_then(|member| self.nodes.broker_node(member)) {
+                Some(member) => format!(
+                    "ISR member {member} has not fetched all records",
+                    member = self.nodes.name(member)
+                ),
+                None => format!(
+                    "the high watermark of {partition} is still {offset}",
+                    offset = view.high_watermark
+                ),
+            },
+            None => "the broker is running, but its response has not arrived".to_owned(),
+        };
+        Some(Stall::new(
+            Need::Response,
+            format!("a response from {leader}", leader = self.nodes.name(leader)),
+            why,
+        ))
+    }
+
+    fn of_obstacle(&self, obstacle: &Obstacle, silent: &[Unanswered]) -> Option<Stall> {
         match obstacle {
-            Obstacle::Queue(node) if silent.contains(node) => None,
+            Obstacle::Queue(node) if silent.iter().any(|(broker, _)| broker == node) => None,
             Obstacle::Queue(node) => {
                 let why = "its requests QUEUE on one connection, on which a broker handles one at a time";
                 Some(Stall::new(Need::Connection, self.nodes.name(*node), why))
@@ -213,7 +250,9 @@ impl WaitContext<'_> {
         if position != view.high_watermark || position >= view.log.end_offset() {
             return None;
         }
-        let why = self.missing_member(leader, partition).or_else(|| self.small_isr(partition))?;
+        let why = self
+            .missing_member(leader, partition)
+            .or_else(|| self.small_isr(partition).filter(|_| lagging_member(&view).is_none()))?;
         Some(
             Stall::new(Need::HighWatermark, format!("the high watermark to pass {position}"), why)
                 .of(partition, position.0),
@@ -329,4 +368,11 @@ impl WaitContext<'_> {
         (!has_loaded)
             .then(|| format!("{broker} has not finished loading {partition}", broker = self.nodes.name(node)))
     }
+}
+
+/// Returns a follower that the leader counts as in sync, but that has not fetched up to the end of the leader's log.
+fn lagging_member(leader: &ReplicaView<'_>) -> Option<BrokerId> {
+    let mut members =
+        leader.followers.iter().filter(|follower| leader.maximal_isr.contains(&follower.broker));
+    members.find(|follower| follower.log_end < leader.log.end_offset()).map(|follower| follower.broker)
 }

@@ -23,7 +23,6 @@ use kafka::consumer::member::Member;
 use kafka::group::metadata::DelayedJoin;
 use kafka::group::{OFFSETS_TOPIC, partition_for};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
-use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
@@ -96,10 +95,10 @@ impl Waits {
                     long.push((client, wait));
                 }
                 is_explained |= since.reported.is_some();
-                if let Awaited::Answer { from, .. } = awaited
+                if let Awaited::Answer { from, written, .. } = awaited
                     && since.began < now
                 {
-                    silent.push(from);
+                    silent.push((from, written));
                 }
                 self.since.insert(key, since);
             }
@@ -157,9 +156,7 @@ impl WaitContext<'_> {
         match awaited {
             Awaited::Answer { from, written, .. } => {
                 let why = self.no_response_reason(from).or_else(|| match written {
-                    Some(partition) => {
-                        self.missing_member(from, partition).or_else(|| self.slow_broker(from, partition))
-                    }
+                    Some(partition) => self.missing_member(from, partition),
                     None => self.late_member(from),
                 })?;
                 let broker = self.nodes.name(from);
@@ -256,23 +253,6 @@ impl WaitContext<'_> {
         Some(format!("ISR member {broker} is {absence}"))
     }
 
-    /// Describes how far a Produce request has got on a running broker whose ISR members all run.
-    fn slow_broker(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
-        let broker = self.nodes.broker(leader)?;
-        let is_delayed = broker.delayed_operations(ApiKey::Produce).is_some_and(|count| count > 0);
-        let behind = broker.replica(partition).filter(|_| is_delayed).and_then(|view| {
-            let mut members =
-                view.followers.iter().filter(|follower| view.maximal_isr.contains(&follower.broker));
-            self.nodes.broker_node(members.find(|follower| follower.log_end < view.log.end_offset())?.broker)
-        });
-        Some(match behind {
-            Some(follower) => {
-                format!("ISR member {broker} has not fetched all records", broker = self.nodes.name(follower))
-            }
-            None => "the broker is running, but its response has not arrived".to_owned(),
-        })
-    }
-
     /// Returns why no controller can change a partition's leader at present, if that is so.
     pub(super) fn no_controller(&self) -> Option<&'static str> {
         match self.quorum {
@@ -363,8 +343,9 @@ impl WaitContext<'_> {
     fn late_member(&self, coordinator: NodeId) -> Option<String> {
         let own = &self.member()?.membership;
         let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
-        let listed =
-            group.members.iter().find(|member| member.client == *own.client() && member.is_waiting())?;
+        let listed = group.members.iter().find(|member| {
+            member.client == *own.client() && (member.joins.is_some() || member.syncs.is_some())
+        })?;
         if listed.syncs.is_some() {
             let leader = group.members.iter().find(|member| group.is_leader(&member.id))?;
             if leader.syncs.is_none() {
