@@ -39,6 +39,22 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
            { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } }"#,
     ),
     (
+        "a declared __transaction_state allows no unclean election, whatever the default of the brokers",
+        &["2.8"],
+        r#""brokers": 3, "controller_at": "broker-2", "settings": { "unclean.leader.election.enable": true },
+           "topics": { "t": { "assignment": [[0, 1]] }, "__transaction_state": { "assignment": [[0, 1]] } }"#,
+        r#"{ "shutdown": "broker-1" }, { "run_for": "2s" }, { "shutdown": "broker-0" }, { "run_for": "20s" },
+           { "restart": "broker-1" }, { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } },
+           { "run_for": "2s" },
+           { "expect": { "not": { "leader": { "of": "__transaction_state-0", "is": "broker-1" } } } }"#,
+    ),
+    (
+        "a declared __consumer_offsets takes its replication factor and partitions from the brokers' settings",
+        &["4.4"],
+        r#""brokers": 3, "settings": { "offsets.topic.num.partitions": 2 }, "topics": { "__consumer_offsets": {} }"#,
+        r#"{ "expect": { "isr": { "of": "__consumer_offsets-1", "is": ["broker-0", "broker-1", "broker-2"] } } }"#,
+    ),
+    (
         "the controller parses booleans ignoring case and surrounding spaces",
         &["3.9", "4.4"],
         r#""controller": "kraft", "brokers": 2,
@@ -202,6 +218,23 @@ fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
         ),
         (&["4.1"], OWN_MIN_ISR, &["min.insync.replicas=2 of broker-0 has no effect in 4.1"]),
         (&["4.0"], OWN_MIN_ISR, &[]),
+        (
+            &["4.4"],
+            r#""brokers": 3, "topics": { "__transaction_state": { "assignment": [[0]] } }"#,
+            &["lowers transaction.state.log.min.isr from its default of 2 to 1, the number of replicas"],
+        ),
+        (
+            &["4.4"],
+            r#""brokers": 3, "settings": { "transaction.state.log.min.isr": 2 },
+               "topics": { "__transaction_state": { "assignment": [[0]] } }"#,
+            &[],
+        ),
+        (
+            &["4.4"],
+            r#""brokers": 3, "settings": { "transaction.state.log.min.isr": 2 },
+               "topics": { "__transaction_state": { "assignment": [[0]], "min.insync.replicas": 1 } }"#,
+            &["transaction.state.log.min.isr has no effect on __transaction_state"],
+        ),
         (&["4.1"], r#""brokers": 2, "settings": { "min.insync.replicas": 2 }"#, &[]),
         (
             &["3.9"],
