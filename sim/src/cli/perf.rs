@@ -9,7 +9,10 @@ use crate::scenarios::cluster::ControllerKind;
 use crate::scenarios::eras;
 use crate::scenarios::given::Given;
 use crate::scenarios::limits;
+use crate::scenarios::parse;
 use crate::scenarios::problem::{Problem, near};
+use crate::scenarios::source::Source;
+use crate::scenarios::validate::validate;
 use crate::scenarios::words::{Bandwidth, ByteSize, Span};
 use crate::tools::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
 use clap::Args;
@@ -38,13 +41,18 @@ const MAX_SWEEP: usize = 50;
   trial perf --num-records 100000 --record-size 100 --producer-props acks=1 linger.ms=0 --replication-factor 3
   trial perf --consumer --messages 500000 --page-cache 100MB
   trial perf --num-records 100000 --record-size 200 --sweep batch.size=500,16384,200000
-  trial perf --num-records 100000 --sweep partitions=1,10,100,1000
+  trial perf --num-records 400000 --sweep partitions=3,30,300
+  trial perf replication/min-isr --num-records 1000000
 
 `perf` prints the summary of kafka-producer-perf-test or kafka-consumer-perf-test, and names the bottleneck. The \
 numbers come from a model of the clients' and brokers' machines. docs/perf.md compares them with real Kafka.
 Exit codes: 0 every record was acknowledged or received, 1 some records were not, 2 bad input."
 )]
 pub struct Perf {
+    /// A scenario file that gives the release, the brokers, a topic, the record size and the settings. Options override
+    /// it.
+    #[arg(value_name = "FILE")]
+    file: Option<PathBuf>,
     /// Test a consumer. Producers first write the records, and one consumer then reads them.
     #[arg(long)]
     consumer: bool,
@@ -59,9 +67,9 @@ pub struct Perf {
     /// The number of records, of all producers together.
     #[arg(long, visible_alias = "messages", value_name = "N", help_heading = KAFKA)]
     num_records: String,
-    /// The size of each record's value in bytes. The value consists of random capital letters.
-    #[arg(long, value_name = "BYTES", default_value = "1000", help_heading = KAFKA)]
-    record_size: String,
+    /// The size of each record's value in bytes. The value consists of random capital letters. [default: 1000]
+    #[arg(long, value_name = "BYTES", help_heading = KAFKA)]
+    record_size: Option<String>,
     /// The highest number of records per second, of all producers together. -1 means no limit.
     #[arg(long, value_name = "N", default_value = "-1", help_heading = KAFKA)]
     throughput: String,
@@ -84,7 +92,7 @@ pub struct Perf {
     /// A properties file with settings of the tested client.
     #[arg(long, value_name = "FILE", help_heading = KAFKA)]
     command_config: Option<PathBuf>,
-    /// Has no effect: the test creates its own topic.
+    /// The topic of FILE to test. [default: that of the first workload]
     #[arg(long, value_name = "NAME", help_heading = KAFKA)]
     topic: Option<String>,
     /// Has no effect: the test connects to no real cluster.
@@ -191,7 +199,7 @@ const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 17] = [
     ),
     (
         "record-size",
-        |perf| Some(&perf.record_size),
+        |perf| perf.record_size.as_ref(),
         |test, text| whole(text, 0..=100_000_000).map(|size| test.record_size = size),
     ),
     (
@@ -352,8 +360,8 @@ impl Perf {
         })
     }
 
-    /// Returns the test that the options describe. A number of brokers or replicas that is not given is 0.
-    fn base_test(&self) -> Result<Test, Problem> {
+    /// Returns the test that the file and the options describe. A number of brokers or replicas that is not given is 0.
+    fn base_test(&self, out: &Out) -> Result<Test, Problem> {
         for (given, name, help) in [
             (
                 &self.payload_file,
@@ -386,7 +394,7 @@ impl Perf {
         let mut test = Test {
             is_consumer: self.consumer,
             records: 0,
-            record_size: 0,
+            record_size: 1000,
             throughput: None,
             producers: 1,
             era: Era::of(eras::can_run().next_back().expect("Trial can run a release")),
@@ -407,6 +415,12 @@ impl Perf {
         };
         let fetch_size = self.fetch_size.clone().map(|size| ("max.partition.fetch.bytes".to_owned(), size));
         test.consumer_settings.extend(fetch_size);
+        if let Some(file) = &self.file {
+            let era = self.era.as_deref().map(eras::read).transpose()?;
+            let ready = validate(parse::to_run(Source::read(file)?)?, era.as_ref(), &[])?;
+            let notes = test.take_from(&ready, self.topic.as_deref())?;
+            out.warnings(&Vec::from_iter(notes.iter().map(|note| format!("note: {note}"))));
+        }
         for (name, given, _) in OPTIONS {
             given(self).map_or(Ok(()), |value| set(&mut test, name, value))?;
         }
@@ -414,8 +428,8 @@ impl Perf {
     }
 
     /// Returns the test for each value of the sweep, or the only test.
-    fn tests(&self) -> Result<Vec<ValidTest>, Problem> {
-        let mut tests = vec![self.base_test()?];
+    fn tests(&self, out: &Out) -> Result<Vec<ValidTest>, Problem> {
+        let mut tests = vec![self.base_test(out)?];
         if let (Some(name), Some((_, values))) = (self.swept(), &self.sweep) {
             if values.len() > MAX_SWEEP {
                 return Err(Problem::new(format!(
@@ -474,7 +488,10 @@ impl Perf {
                 !self.consumer && has_quota("consumer_byte_rate"),
                 "`consumer_byte_rate` has no effect without `--consumer`",
             ),
-            (self.topic.is_some(), "`--topic` has no effect: the test creates its own topic"),
+            (
+                self.topic.is_some() && self.file.is_none(),
+                "`--topic` has no effect without a scenario file: the test creates its own topic",
+            ),
             (self.bootstrap_server.is_some(), "`--bootstrap-server` has no effect: the cluster is simulated"),
             (
                 self.consumer && tests.iter().any(|valid| valid.test.throughput.is_some()),
@@ -495,7 +512,7 @@ impl Perf {
 
 /// Runs `trial perf`.
 pub fn perf(arguments: &Perf, out: &mut Out) -> Result<Outcome, Problem> {
-    let tests = arguments.tests()?;
+    let tests = arguments.tests(out)?;
     out.warnings(&Vec::from_iter(arguments.warnings(&tests)));
     let outcome = |is_complete| if is_complete { Outcome::AsExpected } else { Outcome::Differs };
     let progress = AtomicU64::new(0);

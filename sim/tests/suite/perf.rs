@@ -33,7 +33,7 @@ fn a_command_line_of_kafka_gives_the_summary_line_of_kafka() {
     assert_eq!(code, 0, "{errors}");
     assert_matches(
         &out,
-        r"^2000 records sent, \d+\.\d{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.00 ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.\n",
+        r"^2000 records sent, \d\d0+\.0{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.00 ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.\n",
     );
     assert!(out.contains("These numbers come from a model"), "{out}");
     assert!(errors.contains("`--topic` has no effect") && errors.contains("bootstrap.servers"), "{errors}");
@@ -92,7 +92,46 @@ fn rejected_batches_are_named_and_not_counted_as_written() {
     let report = &reports("--num-records 5000 --producer-props batch.size=2000000")[0];
     assert_eq!(report["bottleneck"]["name"], "rejected batches", "{report}");
     assert!((5_000_000.0..5_100_000.0).contains(&number(report, "batch_bytes")), "{report}");
-    assert_eq!(report["warnings"], serde_json::json!([]));
+    assert!(!report["warnings"].to_string().contains("rejected"), "{report}");
+}
+
+#[test]
+fn a_test_that_is_too_short_says_so() {
+    for (options, warnings) in [
+        ("--num-records 5000 --sweep partitions=3,30", 2),
+        ("--num-records 5000 --network 1MB/s", 1),
+        ("--num-records 2000 --consumer", 1),
+        ("--num-records 2000 --producer-props acks=0", 1),
+        ("--num-records 5000 --network 1MB/s --producer-props buffer.memory=200000", 0),
+        ("--num-records 1000 --throughput 1000", 0),
+    ] {
+        let (_, out, _) = perf(options);
+        assert_eq!(out.matches("TOO SHORT").count(), warnings, "{options}: {out}");
+    }
+}
+
+#[test]
+fn a_scenario_file_gives_the_same_test_as_the_options() {
+    let file = r#"{
+      "title": "t",
+      "cluster": {
+        "controller": "kraft", "brokers": 3, "settings": { "num.io.threads": 2, "num.partitions": 4 },
+        "machines": { "cores": 2 },
+        "topics": { "idle": {}, "orders": { "replication-factor": 2, "min.insync.replicas": 2 } },
+        "clients": { "producer-1": { "batch.size": 2000, "linger.ms": 1 } }
+      },
+      "steps": [{ "workload": { "to": "orders", "every": "1s", "size": 300, "count": 1 } }, { "run_for": "2s" }],
+      "verdicts": { "3.7": "holds" }
+    }"#;
+    let folder = crate::folder::Folder::with(&[("c.json", file)]);
+    let from_file = folder.trial("perf c.json --num-records 500 --producer-props linger.ms=7");
+    from_file.says(0, &["uses the topic orders", "leaves out"]);
+    let options = "--num-records 500 --era 3.7 --controller kraft --brokers 3 --partitions 4 --replicas 2 --cores 2 \
+                   --record-size 300 --broker-props num.io.threads=2 --topic-props min.insync.replicas=2 \
+                   --producer-props batch.size=2000 linger.ms=7";
+    assert_eq!(from_file.out, perf(options).1);
+    folder.trial("perf c.json --num-records 9 --topic idle").says(0, &["4 partitions, 1 replica"]);
+    folder.trial("perf c.json --num-records 9 --topic order").says(2, &["has no topic `order`", "orders"]);
 }
 
 #[test]

@@ -184,7 +184,7 @@ fn within<T: PartialOrd + Display>(
 
 impl Machines {
     /// Returns the hardware `old` with this step's values applied. Without `old`, omitted keys have their defaults.
-    fn over(&self, old: Option<&MachineSpec>) -> MachineSpec {
+    pub(crate) fn over(&self, old: Option<&MachineSpec>) -> MachineSpec {
         let old = old.cloned().unwrap_or_default();
         MachineSpec {
             cores: self.cores.unwrap_or(old.cores),

@@ -1,6 +1,7 @@
 //! `trial perf`: Kafka's producer and consumer performance tests on a simulated cluster.
 //!
-//! 1. [`setup`] validates a test. Its cluster starts like that of a scenario, but without checkers.
+//! 1. [`file`](mod@file) can fill a test from a scenario file, and [`setup`] validates it.
+//!    Its cluster starts like that of a scenario, but without checkers.
 //! 2. [`mod@run`] runs the test. The brokers have the threads and machines of [`crate::engine::load`].
 //! 3. [`producer`] and [`consumer`] are the applications of Kafka's tools. They wrap the simulated Kafka clients, and
 //!    add the CPU time of the client's machine ([`network_thread`], [`cpu`], [`costs`]).
@@ -14,6 +15,7 @@ mod bottleneck;
 mod consumer;
 mod costs;
 mod cpu;
+mod file;
 mod latency;
 mod network_thread;
 mod producer;

@@ -5,6 +5,7 @@ use super::network_thread::Connection;
 use super::restart::Restarts;
 use super::run::{Report, STALL_TIMEOUT};
 use super::setup::Test;
+use crate::observers::trace::duration::brief;
 use crate::observers::trace::layout::{counted, page, table, wrapped};
 use crate::scenarios::words::{Bandwidth, ByteSize, Span};
 use kafka::time::{Micros, Timestamp};
@@ -12,14 +13,19 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The sentence that ends every output.
-const DISCLAIMER: &str = "These numbers come from a model, not from a real cluster. Use them to compare \
-    settings. docs/perf.md compares the model with real Kafka.";
+const DISCLAIMER: &str = "These numbers come from a model, not from a real cluster, and are rounded to two digits. \
+    Use them to compare settings. docs/perf.md compares the model with real Kafka.";
 
 const CONSUMER_HEADER: &str = "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, \
     rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec";
 
 /// The number of characters of the longest bar in a chart.
 const BAR: f64 = 50.0;
+/// A test is too short if it lasts less than this many times the mean latency of a record.
+const LEAST_LATENCIES: u64 = 8;
+/// A test is also too short if it has fewer requests than this, or takes less time than [`SHORTEST_TEST`].
+const LEAST_REQUESTS: u64 = 20;
+const SHORTEST_TEST: Micros = Micros(250_000);
 /// The largest number of clients or brokers that the table of utilizations lists.
 const LISTED: usize = 6;
 
@@ -34,6 +40,11 @@ fn millis(time: Micros) -> f64 {
 /// Returns the size of the values of `records` records in the unit that Kafka's tools call MB: 1,048,576 bytes.
 fn megabytes(test: &Test, records: f64) -> f64 {
     records * test.record_size as f64 / (1024.0 * 1024.0)
+}
+
+/// Rounds a result to two significant digits. The model is not more precise than that.
+fn rounded(value: f64) -> f64 {
+    format!("{value:.1e}").parse().expect("the text is a number")
 }
 
 fn paragraph(text: &str) -> String {
@@ -114,29 +125,55 @@ impl Report {
     fn summary(&self, test: &Test) -> String {
         let (records, rate, latencies) = (self.records, self.rate(), &self.latencies);
         if !test.is_consumer {
-            let [p50, p95, p99, p999] = [500, 950, 990, 999].map(|permille| latencies.percentile(permille));
+            let [p50, p95, p99, p999] =
+                [500, 950, 990, 999].map(|permille| rounded(latencies.percentile(permille) as f64));
             return format!(
-                "{records} records sent, {rate:.6} records/sec ({:.2} MB/sec), {:.2} ms avg latency, {}.00 ms max \
+                "{records} records sent, {:.6} records/sec ({:.2} MB/sec), {:.2} ms avg latency, {}.00 ms max \
                  latency, {p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th.",
-                megabytes(test, rate),
-                millis(latencies.mean()),
-                latencies.max(),
+                rounded(rate),
+                rounded(megabytes(test, rate)),
+                rounded(millis(latencies.mean())),
+                rounded(latencies.max() as f64),
             );
         }
         let overall = records as f64 / seconds(self.elapsed);
         format!(
-            "{CONSUMER_HEADER}\n{}, {}, {:.4}, {:.4}, {records}, {overall:.4}, {}, {}, {:.4}, {rate:.4}",
+            "{CONSUMER_HEADER}\n{}, {}, {:.4}, {:.4}, {records}, {:.4}, {}, {}, {:.4}, {:.4}",
             date(self.started_at),
             date(Timestamp(self.started_at.0 + self.elapsed.millis() as i64)),
             megabytes(test, records as f64),
-            megabytes(test, overall),
+            rounded(megabytes(test, overall)),
+            rounded(overall),
             self.rebalance.millis(),
             self.elapsed.millis() - self.rebalance.millis(),
-            megabytes(test, rate),
+            rounded(megabytes(test, rate)),
+            rounded(rate),
         )
     }
 
-    /// Returns the warnings about the result.
+    /// Returns a warning if the start and the end of the test take so much of it that its rate means little.
+    fn length_warning(&self, test: &Test) -> Option<String> {
+        let (elapsed, latency) = (self.evidence.elapsed, self.latencies.mean());
+        let requests = self.evidence.total(|of| of.requests);
+        let why = if self.records == 0 {
+            return None;
+        } else if elapsed.0 < latency.0 * LEAST_LATENCIES {
+            format!("it took {}, and the average record waited {}", brief(elapsed), brief(latency))
+        } else if requests < LEAST_REQUESTS {
+            format!("it had only {}", counted(requests, "request", "requests"))
+        } else if elapsed < SHORTEST_TEST {
+            format!("it took only {}", brief(elapsed))
+        } else {
+            return None;
+        };
+        Some(format!(
+            "The test is TOO SHORT to show a steady rate: {why}. A longer test can give a very different result. Try \
+             `--num-records {}`.",
+            test.records * 10
+        ))
+    }
+
+    /// Returns the warnings about the result, other than that the test is too short.
     fn warnings(&self, test: &Test) -> Vec<String> {
         let is_named = self.bottleneck.as_ref().is_some_and(|named| named.limit == Limit::RejectedBatches);
         let rejections = self.evidence.rejections().filter(|_| !is_named);
@@ -231,6 +268,7 @@ impl Report {
         let mut text: String =
             self.failures(test).iter().map(|line| paragraph(&format!("FAILED: {line}"))).collect();
         text += &format!("{}\n\n", self.summary(test));
+        text.extend(self.length_warning(test).map(|warning| paragraph(&warning) + "\n"));
         if let Some(bottleneck) = &self.bottleneck {
             let (name, evidence, advice) = (bottleneck.limit.name(), &bottleneck.evidence, bottleneck.advice);
             text += &paragraph(&format!("Bottleneck: {name}. {evidence} {advice}"));
@@ -297,7 +335,8 @@ impl Report {
             "bottleneck": self.bottleneck.as_ref().map(|bottleneck| {
                 json!({ "name": bottleneck.limit.name(), "evidence": bottleneck.evidence, "advice": bottleneck.advice })
             }),
-            "warnings": self.warnings(test),
+            "too_short": self.length_warning(test).is_some(),
+            "warnings": self.length_warning(test).into_iter().chain(self.warnings(test)).collect::<Vec<_>>(),
             "requests": evidence.total(|of| of.requests),
             "batches": evidence.total(Connection::accepted_batches),
             "rejected_batches": evidence.total(|of| of.rejected_batches),
@@ -352,6 +391,14 @@ pub fn sweep_text(name: &str, rows: &[Row<'_>]) -> String {
             report.failures(test).iter().map(|line| paragraph(&format!("FAILED: {name}={value}: {line}"))),
         );
     }
+    for Row { value, test, report } in rows {
+        text.extend(
+            report.length_warning(test).map(|warning| paragraph(&format!("{name}={value}: {warning}"))),
+        );
+    }
+    if !text.is_empty() {
+        text.push('\n');
+    }
     let has_latency = !rows[0].test.is_consumer;
     let cells = |first: [String; 3], latencies: [String; 2], last: [String; 2]| -> Vec<String> {
         first.into_iter().chain(latencies.into_iter().filter(|_| has_latency)).chain(last).collect()
@@ -361,26 +408,28 @@ pub fn sweep_text(name: &str, rows: &[Row<'_>]) -> String {
         ["avg latency", "99th"].map(str::to_owned),
         ["records/request", "bottleneck"].map(str::to_owned),
     )];
-    let fastest = rows.iter().map(|row| row.report.rate()).fold(f64::MIN_POSITIVE, f64::max);
+    let fastest = rows.iter().map(|row| rounded(row.report.rate())).fold(f64::MIN_POSITIVE, f64::max);
     let (mut chart, mut restarts) = (vec![vec![name.to_owned(), "records/sec".to_owned()]], Vec::new());
     for Row { value, test, report } in rows {
-        let (value, rate, latencies) = ((*value).to_owned(), report.rate(), &report.latencies);
+        let (value, rate, latencies) = ((*value).to_owned(), rounded(report.rate()), &report.latencies);
         let per_request = report.records as f64 / report.evidence.total(|of| of.requests).max(1) as f64;
         let limit = report.bottleneck.as_ref().map_or("-", |bottleneck| bottleneck.limit.name());
         results.push(cells(
-            [value.clone(), format!("{rate:.0}"), format!("{:.2}", megabytes(test, rate))],
-            [format!("{:.2} ms", millis(latencies.mean())), format!("{} ms", latencies.percentile(990))],
-            [format!("{per_request:.1}"), limit.to_owned()],
+            [value.clone(), format!("{rate:.0}"), rounded(megabytes(test, report.rate())).to_string()],
+            [millis(latencies.mean()), latencies.percentile(990) as f64]
+                .map(|time| format!("{} ms", rounded(time))),
+            [rounded(per_request).to_string(), limit.to_owned()],
         ));
+        let mark = if report.length_warning(test).is_some() { " (too short)" } else { "" };
         let bar = "█".repeat((rate / fastest * BAR).ceil() as usize);
-        chart.push(vec![value.clone(), format!("{bar} {rate:.0}")]);
+        chart.push(vec![value.clone(), format!("{bar} {rate:.0}{mark}")]);
         if let Some(times) = report.restarts.as_ref().map(restart_times) {
             if restarts.is_empty() {
                 restarts
                     .push([name].into_iter().chain(times.map(|time| time.0)).map(str::to_owned).collect());
             }
             let shown = times.map(|(_, _, time)| {
-                time.map_or("never".to_owned(), |time| format!("{:.2} s", seconds(time)))
+                time.map_or("never".to_owned(), |time| format!("{:.2} s", rounded(seconds(time))))
             });
             restarts.push([value].into_iter().chain(shown).collect::<Vec<_>>());
         }
@@ -407,6 +456,11 @@ pub fn sweep_text(name: &str, rows: &[Row<'_>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn results_have_two_significant_digits() {
+        assert_eq!([112_579.016, 187.35, 0.456, 7.0, 0.0].map(rounded), [110_000.0, 190.0, 0.46, 7.0, 0.0]);
+    }
 
     #[test]
     fn dates_have_the_format_of_the_consumer_test() {
