@@ -263,6 +263,9 @@ impl World {
                 let id = self.begin(EventKind::Response, node, cause, connection.0);
                 self.kernel.hash.put(call.0);
                 encoding::response(&mut self.kernel.hash, &response);
+                if self.kernel.check {
+                    self.outages.observe_response(node, &response, &self.nodes);
+                }
                 if self.is_watched() {
                     let (from, _) = self
                         .kernel

@@ -40,6 +40,63 @@ fn the_summary_alone_starts_with_the_stuck_group() {
     assert!(errors.contains("consumer-progress") && on_one_line(&errors).contains("no progress"), "{errors}");
 }
 
+/// Returns the summary of a run in which group `billing` should read `orders`. `faults` are steps, each with a comma.
+fn summary_of_group(era: &str, cluster: &str, consumer: &str, faults: &str) -> String {
+    let file = format!(
+        r#"{{ "title": "t", "cluster": {{ {cluster},
+            "clients": {{ "producer-1": {{}}, "consumer-1": {{ "subscribe": "orders", "group.id": "billing" {consumer} }} }} }},
+            "steps": [{{ "produce": {{ "to": "orders-0", "count": 3 }} }}, {{ "run_for": "1s" }}, {faults}
+                {{ "run_for": "50s" }}],
+            "verdicts": {{ "{era}": "holds" }} }}"#
+    );
+    on_one_line(&Folder::with(&[("c.json", &file)]).trial("run c.json --summary").out)
+}
+
+#[test]
+fn a_stuck_group_has_the_cause_of_its_errors() {
+    let three = |settings: &str| {
+        format!(
+            r#""brokers": 3, "topics": {{ "orders": {{ "replication-factor": 3 }} }},
+            "settings": {{ "offsets.topic.num.partitions": 1, {settings} }}"#
+        )
+    };
+    let two_voters = r#""brokers": 2, "controllers": "combined", "topics": { "orders": { "assignment": [[0, 1]] },
+        "__consumer_offsets": { "assignment": [[0, 1]] } }"#;
+    for (era, cluster, consumer, faults, cause) in [
+        (
+            "1.0",
+            three(r#""min.insync.replicas": 2, "offsets.topic.replication.factor": 1"#),
+            "",
+            "",
+            "cannot write to __consumer_offsets: min.insync.replicas is 2, but the topic has only 1 replica",
+        ),
+        (
+            "3.9",
+            three(r#""offsets.topic.replication.factor": 4"#),
+            "",
+            "",
+            "__consumer_offsets does not exist",
+        ),
+        (
+            "3.9",
+            three(r#""group.max.session.timeout.ms": 20000"#),
+            r#", "session.timeout.ms": 30000"#,
+            "",
+            "session.timeout.ms is not between",
+        ),
+        (
+            "4.1",
+            two_voters.to_owned(),
+            "",
+            r#"{ "kill": "broker-0" },"#,
+            "quorum has no majority (1 of 2 voters",
+        ),
+    ] {
+        let text = summary_of_group(era, &cluster, consumer, faults);
+        assert!(text.contains(cause) && !text.contains("no member can reach"), "{text}");
+    }
+}
+
 #[test]
 fn a_sweep_ranks_a_stuck_group_below_one_that_works() {
     let (text, _) = trial("sweep slow.json --set max.poll.records=1,5 --format csv");

@@ -1,38 +1,59 @@
-//! Runs incidents, and measures what they cost the clients.
+//! Measures what one run costs the clients, and describes how two costs differ.
 
-use super::incidents::{Incident, Subject};
+use crate::base::histogram::Histogram;
 use crate::observers::trace::duration;
-use crate::scenarios::given::Given;
-use crate::scenarios::run::{Budget, RunResult, first_era, run_within};
+use crate::scenarios::run::{Budget, RunResult, first_era, run_prepared};
+use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
-use crate::search::jobs::{Jobs, in_parallel};
 use kafka::time::Micros;
 use serde::Serialize;
-use std::ops::Range;
-use std::sync::atomic::AtomicBool;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// What one run cost, or the worst of each figure in several runs. Times are in microseconds.
-#[derive(Clone, Default, Debug, Serialize)]
+/// A figure must change by this many percent to count as different. A wait must also change by [`LEAST_CHANGE`].
+const LEAST_PERCENT: u64 = 25;
+const LEAST_CHANGE: u64 = 1_000_000;
+
+/// The median, the 99th percentile and the maximum of a time, in microseconds.
+pub(super) type Latency = [u64; 3];
+
+/// What one run cost, or the worst of each figure in several runs.
+#[derive(Clone, Default, PartialEq, Debug, Serialize)]
 pub(super) struct Cost {
     pub records_sent: u64,
     /// Acknowledged records that no replica has any more.
     pub records_lost: u64,
     /// Records whose `send()` failed, had no result at the end, or was never called.
     pub records_failed: u64,
+    /// Records whose `send()` ended with an error.
+    pub sends_failed: u64,
+    /// The errors of those records.
+    pub send_errors: BTreeSet<&'static str>,
+    /// Records whose `send()` had no result when the run ended.
+    pub sends_unanswered: u64,
+    /// Records for which `send()` was never called, because their producer was blocked or had stopped.
+    pub sends_never_made: u64,
     pub records_skipped: u64,
     pub records_processed_twice: u64,
     pub records_not_processed: u64,
     pub commits_failed: u64,
+    pub polls_failed: u64,
+    pub transaction_calls_failed: u64,
     pub rebalances: u64,
     pub highest_lag: u64,
-    /// The median, the 99th percentile and the maximum of the time from `send()` to its result.
-    pub send_latency_us: [u64; 3],
-    /// The same figures for the time from the acknowledgement to processing. `None` if nothing was read.
-    pub processing_latency_us: Option<[u64; 3]>,
+    /// The time from `send()` to its result.
+    pub send_latency_us: Latency,
+    /// The time from the acknowledgement to processing. `None` if nothing was read.
+    pub processing_latency_us: Option<Latency>,
+    /// The time from `send()` to processing. `None` if there is no consumer.
+    pub send_to_processing_latency_us: Option<Latency>,
     pub longest_without_leader_us: u64,
     pub violated: Vec<String>,
     /// The readers that make no progress at the end, each with the reason.
     pub stalls: Vec<String>,
+    /// The errors that brokers returned to clients, each with its request. Most of them are retried.
+    pub errors: BTreeSet<String>,
+    /// The established causes of errors and outages, each with the errors that it caused.
+    pub causes: BTreeMap<String, BTreeSet<&'static str>>,
     /// The reason why the run did not go as the incident describes.
     pub incomplete: Option<String>,
 }
@@ -43,62 +64,95 @@ pub(super) type Harm = [u64; 6];
 /// Reads one figure of a cost.
 pub(super) type Figure = fn(&Cost) -> u64;
 
-/// A figure whose change the report describes.
-#[derive(Copy, Clone)]
-pub(super) struct Compared {
-    name: &'static str,
-    pub figure: Figure,
-    /// Whether the figure is a time in microseconds. Otherwise it is a count.
-    pub is_time: bool,
-}
+const FAILED_COMMITS: &str = "failed offset commits";
 
-impl Compared {
-    /// The figures that end each comparison.
-    pub const LEAST_SEVERE: [Compared; 3] = [
-        Compared::count("records processed twice", |cost| cost.records_processed_twice),
-        Compared { name: "the longest wait of a producer", figure: Cost::longest_send, is_time: true },
-        Compared { name: "the longest wait of a consumer", figure: Cost::longest_processing, is_time: true },
-    ];
+/// The counts that show damage, most severe first.
+pub(super) const DAMAGE: [(&str, Figure); 10] = [
+    ("lost records", |it| it.records_lost),
+    ("records that consumers skipped", |it| it.records_skipped),
+    ("failed sends", |it| it.sends_failed),
+    ("unanswered sends", |it| it.sends_unanswered),
+    ("records never passed to send()", |it| it.sends_never_made),
+    ("records not processed by the end", |it| it.records_not_processed),
+    ("failed transactional calls", |it| it.transaction_calls_failed),
+    ("exceptions from poll()", |it| it.polls_failed),
+    (FAILED_COMMITS, |it| it.commits_failed),
+    ("records processed twice", |it| it.records_processed_twice),
+];
 
-    pub const fn count(name: &'static str, figure: Figure) -> Compared {
-        Compared { name, figure, is_time: false }
-    }
-
-    /// Describes a change of the figure, such as `failed records from 7 to 0`.
-    pub fn change(self, before: u64, after: u64) -> String {
-        let text = |value: u64| if self.is_time { time(value) } else { value.to_string() };
-        format!("{} from {} to {}", self.name, text(before), text(after))
-    }
-}
+/// The longest waits, in microseconds.
+pub(super) const WAITS: [(&str, Figure); 3] = [
+    ("send() to its result", Cost::longest_send),
+    ("send() to processing", Cost::longest_end_to_end),
+    ("acknowledgement to processing", Cost::longest_processing),
+];
 
 /// Formats a figure that is a time in microseconds.
 pub(super) fn time(micros: u64) -> String {
     duration::brief(Micros(micros))
 }
 
+fn latency(histogram: &Histogram) -> Option<Latency> {
+    Some([histogram.quantile(500)?, histogram.quantile(990)?, histogram.max()?].map(|Micros(micros)| micros))
+}
+
+fn larger_of_each(one: Latency, other: Latency) -> Latency {
+    [0, 1, 2].map(|index| one[index].max(other[index]))
+}
+
 impl Cost {
-    fn of(result: &RunResult) -> Cost {
-        let (figures, experience) = (&result.figures, result.experience());
-        let three = |latency: &crate::base::histogram::Histogram| {
-            Some(
-                [latency.quantile(500)?, latency.quantile(990)?, latency.max()?].map(|Micros(micros)| micros),
-            )
-        };
+    /// Runs a scenario, and returns its cost.
+    pub fn of_run(ready: &ValidScenario, seed: u64) -> Cost {
+        let era = first_era(ready);
+        match run_prepared(ready, era, seed, false, Budget::default(), &|world| {
+            world.checks.keep_processing_times()
+        }) {
+            Ok(result) => Cost::of(ready, &result),
+            Err(aborted) => Cost { incomplete: Some(aborted.problem.what), ..Cost::default() },
+        }
+    }
+
+    fn of(ready: &ValidScenario, result: &RunResult) -> Cost {
+        let (figures, experience, world) = (&result.figures, result.experience(), &result.world);
+        let end_to_end = world.checks.end_to_end_latency(&result.audit, &experience.readers, world.now());
+        let blocked = world.outages.blocked_elections(world.now()).into_iter();
+        let mut causes: BTreeMap<_, BTreeSet<_>> =
+            blocked.map(|it| (it.to_string(), BTreeSet::new())).collect();
+        for error in world.outages.errors.all() {
+            if let Some(cause) = error.explanation() {
+                causes.entry(cause).or_default().insert(error.name(&world.nodes));
+            }
+        }
+        let mut stalls = experience.stalls_in_words();
+        // A `transform` subscribes only after `initTransactions`, so until then it is not among the readers.
+        let has_transform = ready.scenario().steps.iter().any(|step| matches!(step, Step::Transform(_)));
+        if has_transform && stalls.is_empty() && figures.read == 0 && figures.written > 0 {
+            stalls.push("the transactional application has not read any record".to_owned());
+        }
         Cost {
             records_sent: figures.wanted(),
             records_lost: figures.lost,
             records_failed: figures.failed() + figures.unanswered + figures.never_sent,
+            sends_failed: figures.failed(),
+            send_errors: figures.failed.keys().copied().collect(),
+            sends_unanswered: figures.unanswered,
+            sends_never_made: figures.never_sent,
             records_skipped: experience.total(|reader| reader.skipped),
             records_processed_twice: experience.total(|reader| reader.processed_twice),
             records_not_processed: experience.total(|reader| reader.unprocessed),
             commits_failed: experience.total(|reader| reader.failed_commits),
+            polls_failed: figures.failed_polls.values().sum(),
+            transaction_calls_failed: figures.failed_calls.values().sum(),
             rebalances: experience.total(|reader| reader.rebalances.count),
             highest_lag: experience.highest_lag(),
-            send_latency_us: three(&experience.send_latency).unwrap_or_default(),
-            processing_latency_us: three(&experience.processing_latency),
+            send_latency_us: latency(&experience.send_latency).unwrap_or_default(),
+            processing_latency_us: latency(&experience.processing_latency),
+            send_to_processing_latency_us: latency(&end_to_end),
             longest_without_leader_us: figures.leaderless().0,
             violated: result.verdict.violates.clone(),
-            stalls: experience.stalls_in_words(),
+            stalls,
+            errors: world.outages.errors.all().map(|error| error.in_words(&world.nodes)).collect(),
+            causes,
             incomplete: result.unmet.iter().chain(&result.missed).next().map(|unmet| unmet.what.clone()),
         }
     }
@@ -111,106 +165,103 @@ impl Cost {
         self.processing_latency_us.map_or(0, |latency| latency[2])
     }
 
+    pub fn longest_end_to_end(&self) -> u64 {
+        self.send_to_processing_latency_us.map_or(0, |latency| latency[2])
+    }
+
+    /// Returns the longest time from `send()` to its result or to processing.
+    pub fn longest_wait(&self) -> u64 {
+        self.longest_send().max(self.longest_end_to_end())
+    }
+
+    /// Returns each of the [`WAITS`] if it was measured, and whether it had ended with the run.
+    fn waits(&self) -> [Option<(u64, bool)>; 3] {
+        let (are_answered, are_processed) = (self.sends_unanswered == 0, self.records_not_processed == 0);
+        let waits = [
+            (Some(self.send_latency_us), are_answered),
+            (self.send_to_processing_latency_us, are_answered && are_processed),
+            (self.processing_latency_us, are_processed),
+        ];
+        waits.map(|(latency, has_ended)| Some((latency?[2], has_ended)))
+    }
+
+    /// Formats each of the [`WAITS`]. A wait that had not ended with the run is only a lower bound.
+    pub fn waits_in_words(&self) -> [String; 3] {
+        self.waits().map(|wait| match wait {
+            None => "nothing read".to_owned(),
+            Some((longest, true)) => time(longest),
+            Some((longest, false)) => format!("at least {}", time(longest)),
+        })
+    }
+
+    /// Returns whether the clients suffered more than a wait.
+    pub fn has_damage(&self) -> bool {
+        DAMAGE.iter().any(|(_, count)| count(self) > 0)
+            || !self.stalls.is_empty()
+            || !self.violated.is_empty()
+    }
+
     pub fn harm(&self) -> Harm {
         [
             self.records_lost + self.records_skipped,
             (self.violated.len() + self.stalls.len() + self.incomplete.iter().count()) as u64,
             self.records_failed,
             self.records_not_processed,
-            self.records_processed_twice,
-            self.longest_send() + self.longest_processing(),
+            self.records_processed_twice + self.transaction_calls_failed,
+            WAITS.iter().map(|(_, wait)| wait(self)).sum(),
         ]
     }
 
     /// Keeps the worse of each figure.
-    fn add(&mut self, other: &Cost) {
+    pub fn add(&mut self, other: &Cost) {
         macro_rules! worst {
             ($($field:ident)*) => {$(self.$field = self.$field.max(other.$field);)*};
         }
-        worst!(records_sent records_lost records_failed records_skipped records_processed_twice);
-        worst!(records_not_processed commits_failed rebalances highest_lag longest_without_leader_us);
+        worst!(records_sent records_lost records_failed sends_failed sends_unanswered sends_never_made);
+        worst!(records_skipped records_processed_twice records_not_processed commits_failed polls_failed);
+        worst!(transaction_calls_failed rebalances highest_lag longest_without_leader_us);
         self.send_latency_us = larger_of_each(self.send_latency_us, other.send_latency_us);
-        self.processing_latency_us = [self.processing_latency_us, other.processing_latency_us]
-            .into_iter()
-            .flatten()
-            .reduce(larger_of_each);
+        for (own, other) in [
+            (&mut self.processing_latency_us, other.processing_latency_us),
+            (&mut self.send_to_processing_latency_us, other.send_to_processing_latency_us),
+        ] {
+            *own = own.iter().copied().chain(other).reduce(larger_of_each);
+        }
         let new: Vec<String> =
             other.violated.iter().filter(|name| !self.violated.contains(name)).cloned().collect();
         self.violated.extend(new);
         if self.stalls.is_empty() {
             self.stalls.clone_from(&other.stalls);
         }
+        self.send_errors.extend(&other.send_errors);
+        self.errors.extend(other.errors.iter().cloned());
+        for (cause, errors) in &other.causes {
+            self.causes.entry(cause.clone()).or_default().extend(errors);
+        }
         self.incomplete = self.incomplete.take().or_else(|| other.incomplete.clone());
     }
-}
 
-fn larger_of_each(one: [u64; 3], other: [u64; 3]) -> [u64; 3] {
-    [0, 1, 2].map(|index| one[index].max(other[index]))
-}
-
-/// The runs of one incident.
-#[derive(Clone, Debug)]
-pub(super) struct Runs {
-    /// The worst of each figure over all seeds.
-    pub worst: Cost,
-    /// The seed of the most harmful run, and its cost.
-    pub seed: u64,
-    pub of_seed: Cost,
-}
-
-/// One incident, with its runs or with the reason why it does not apply.
-#[derive(Clone, Debug)]
-pub(super) struct Row {
-    pub incident: Incident,
-    pub runs: Result<Runs, String>,
-}
-
-/// Returns the incidents that ran, each with its worst figures.
-pub(super) fn measured(rows: &[Row]) -> impl Iterator<Item = (Incident, &Cost)> + Clone {
-    rows.iter().filter_map(|row| Some((row.incident, &row.runs.as_ref().ok()?.worst)))
-}
-
-/// Runs each scenario with its seed, in parallel. The progress bar shows `what`.
-pub(super) fn run_all(runs: &[(&ValidScenario, u64)], what: &str) -> Vec<Cost> {
-    let run = |index: usize| {
-        let (ready, seed) = runs[index];
-        match run_within(ready, first_era(ready), seed, false, Budget::default()) {
-            Ok(result) => Cost::of(&result),
-            Err(aborted) => Cost { incomplete: Some(aborted.problem.what), ..Cost::default() },
-        }
-    };
-    let (mut costs, stop) = (Vec::new(), AtomicBool::new(false));
-    in_parallel(&Jobs { count: runs.len(), threads: None, at_most: None, stop: &stop }, run, |cost, bar| {
-        bar.set_message(what.to_owned());
-        costs.push(cost);
-        true
-    });
-    costs
-}
-
-/// Runs each incident with each seed.
-pub(super) fn rows(
-    subject: &Subject,
-    incidents: &[Incident],
-    set: &[Given],
-    seeds: &Range<u64>,
-    what: &str,
-) -> Vec<Row> {
-    let scenarios: Vec<_> = incidents.iter().map(|incident| subject.scenario(*incident, set)).collect();
-    let runs: Vec<_> =
-        scenarios.iter().flatten().flat_map(|ready| seeds.clone().map(move |seed| (ready, seed))).collect();
-    let mut costs = run_all(&runs, what).into_iter();
-    let mut next_runs = || {
-        let own: Vec<(u64, Cost)> = seeds.clone().zip(costs.by_ref()).collect();
-        let (seed, of_seed) =
-            own.iter().rev().max_by_key(|(_, cost)| cost.harm()).expect("a range has a seed").clone();
-        let mut worst = of_seed.clone();
-        own.iter().for_each(|(_, cost)| worst.add(cost));
-        Runs { worst, seed, of_seed }
-    };
-    let row = |(incident, ready): (&Incident, &Result<_, String>)| Row {
-        incident: *incident,
-        runs: ready.as_ref().map(|_| next_runs()).map_err(String::clone),
-    };
-    incidents.iter().zip(&scenarios).map(row).collect()
+    /// Describes the figures that are clearly higher in `after`, or with `rising` false those that are clearly lower.
+    /// An example is `failed sends from 7 to 0`.
+    pub fn changes(&self, after: &Cost, rising: bool) -> Option<String> {
+        let (low, high) = if rising { (self, after) } else { (after, self) };
+        let is_above = |high: u64, low: u64| high * 100 > low * (100 + LEAST_PERCENT);
+        let states: [(&str, Figure); 2] = [
+            ("broken guarantees", |it| it.violated.len() as u64),
+            ("stuck consumers", |it| it.stalls.len() as u64),
+        ];
+        // Whether a commit is in flight when its coordinator moves is chance, and the next commit makes up for it.
+        let counts = DAMAGE.into_iter().filter(|(name, _)| *name != FAILED_COMMITS).chain(states);
+        let counts = counts.filter(|(_, count)| is_above(count(high), count(low)));
+        let counts = counts.map(|(name, count)| format!("{name} from {} to {}", count(self), count(after)));
+        let waits = WAITS.iter().enumerate().filter_map(|(index, (name, _))| {
+            let ((short, has_ended), (long, _)) = (low.waits()[index]?, high.waits()[index]?);
+            let is_clear = has_ended && is_above(long, short) && long - short >= LEAST_CHANGE;
+            is_clear.then(|| {
+                format!("{name} from {} to {}", self.waits_in_words()[index], after.waits_in_words()[index])
+            })
+        });
+        let changed: Vec<String> = counts.chain(waits).collect();
+        (!changed.is_empty()).then(|| changed.join(", "))
+    }
 }

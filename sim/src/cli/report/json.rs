@@ -1,6 +1,7 @@
 //! Writes the report as one JSON object.
 
-use super::costs::Row;
+use super::runs::{Row, Run};
+use super::subject::Subject;
 use super::{Findings, markdown};
 use crate::observers::trace::layout::harmless;
 use crate::scenarios::given::Given;
@@ -11,17 +12,28 @@ pub(super) const START: &str = r#"{"report":"#;
 
 pub(super) fn text(findings: &Findings<'_>) -> String {
     let Findings { arguments, subject, advice, upgraded, .. } = findings;
-    let row = |row: &Row, is_upgraded: bool, also: Option<&Given>| match &row.runs {
+    let run = |subject: &Subject, run: &Run| {
+        json!({
+            "seed": run.seed,
+            "aims": run.target.aims,
+            "nodes": run.target.nodes,
+            "cost": run.cost,
+            "replay": findings.replay_command(subject, run),
+        })
+    };
+    let row = |subject: &Subject, row: &Row, all: &[Row]| match &row.runs {
         Err(why) => json!({ "incident": row.incident.name(), "not_run": why }),
         Ok(runs) => json!({
             "incident": row.incident.name(),
             "worst": runs.worst,
-            "worst_seed": runs.seed,
-            "replay": arguments.replay_command(row.incident, is_upgraded, runs.seed, also),
+            "worst_seed": runs.most_harmful().seed,
+            "replay": findings.replay_command(subject, runs.most_harmful()),
+            "too_little_traffic": row.incident.why_too_light(subject, &runs.worst, all),
+            "runs": runs.all.iter().map(|one| run(subject, one)).collect::<Value>(),
         }),
     };
-    let rows = |rows: &[Row], is_upgraded, also: Option<&Given>| -> Value {
-        rows.iter().map(|one| row(one, is_upgraded, also)).collect()
+    let rows = |subject: &Subject, rows: &[Row]| -> Value {
+        rows.iter().map(|one| row(subject, one, rows)).collect()
     };
     let setting = |(name, value): &Given| format!("{name}={value}");
     let report = json!({
@@ -31,22 +43,24 @@ pub(super) fn text(findings: &Findings<'_>) -> String {
         "cluster": markdown::cluster(findings),
         "seeds": format!("{}..{}", arguments.seeds.start, arguments.seeds.end),
         "set": arguments.settings.set.iter().map(setting).collect::<Value>(),
-        "incidents": rows(&findings.rows, false, None),
+        "incidents": rows(subject, &findings.rows),
         "settings_tried": advice.tried.iter().map(setting).collect::<Value>(),
-        "best_setting": advice.best.as_ref().map(|(candidate, after)| json!({
-            "setting": setting(&candidate.setting()),
-            "price": candidate.price,
-            "incidents": rows(after, false, Some(&candidate.setting())),
+        "best_setting": advice.best.as_ref().map(|remedy| json!({
+            "setting": remedy.setting_in_words(),
+            "price": remedy.price,
+            "incidents": rows(&remedy.subject, &remedy.rows),
         })),
         "upgrade": upgraded.as_ref().map(|upgraded| json!({
             "era": upgraded.subject.era.to_string(),
             "migrates_to_kraft": upgraded.migrates,
             "changes": upgraded.changes,
-            "rolling_upgrade": row(&upgraded.roll, false, None),
-            "incidents": rows(&upgraded.rows, true, None),
+            "rolling_upgrade": row(subject, &upgraded.roll, &findings.rows),
+            "incidents": rows(&upgraded.subject, &upgraded.rows),
         })),
         "risks": super::risks::of(subject),
-        "left_out": subject.left_out(),
+        "left_out": subject.own.warning(),
+        "set_without_effect": findings.without_effect,
+        "caveats": findings.caveats,
         "limits": markdown::limits(findings),
     });
     format!("{}\n", harmless(&report.to_string()))

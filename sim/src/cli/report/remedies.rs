@@ -1,14 +1,15 @@
 //! Finds the single setting that would help most, by running it.
 //!
-//! Each candidate runs against the two most harmful incidents, with their worst seeds. The best candidate then runs
+//! Each candidate runs against the two most harmful incidents, each in its worst run. The best candidate then runs
 //! against all incidents and seeds. It is advised only if it still reduces the harm in total.
 
-use super::costs::{self, Cost, Harm, Row, measured};
-use super::incidents::{Incident, Subject};
+use super::aims::Roles;
+use super::costs::{Cost, Harm};
+use super::incidents::Incident;
+use super::runs::{Plan, Row, Run, measured};
+use super::subject::Subject;
 use crate::scenarios::given::{Given, belongs_to_somebody};
-use crate::scenarios::validate::ValidScenario;
 use std::cmp::Reverse;
-use std::ops::Range;
 
 /// How many incidents each candidate is tried on.
 const TRIED_ON: usize = 2;
@@ -16,11 +17,12 @@ const TRIED_ON: usize = 2;
 const LEAST_GAIN: u64 = 10;
 
 /// A setting that operators change against outages.
-pub(super) struct Candidate {
+struct Candidate {
     name: &'static str,
+    /// The value. A replication factor is lowered to the number of brokers.
     value: &'static str,
     /// What the setting costs, which the incidents do not show.
-    pub price: &'static str,
+    price: &'static str,
     /// Returns whether the setting can reduce a harm that these runs have.
     may_help: fn(&Cost) -> bool,
 }
@@ -30,15 +32,20 @@ fn loses(cost: &Cost) -> bool {
 }
 
 fn fails(cost: &Cost) -> bool {
-    cost.records_failed > 0
+    cost.sends_failed > 0
 }
 
 fn waits(cost: &Cost) -> bool {
-    cost.longest_send().max(cost.longest_processing()) > 1_000_000
+    cost.longest_wait() > 1_000_000
 }
 
 fn consumers_wait(cost: &Cost) -> bool {
     cost.longest_processing() > 1_000_000
+}
+
+/// Returns whether an established cause of a run's errors names the setting.
+fn blames(cost: &Cost, setting: &str) -> bool {
+    cost.causes.keys().any(|cause| cause.contains(setting))
 }
 
 const fn candidate(
@@ -53,12 +60,27 @@ const fn candidate(
 const SOONER_DEAD: &str =
     "A broker that pauses for this long, for example in a garbage collection, loses its leaderships.";
 
-static CANDIDATES: [Candidate; 12] = [
+const NEEDS_REASSIGNMENT: &str =
+    "The setting applies only when the topic is created. An existing topic needs a reassignment.";
+
+static CANDIDATES: [Candidate; 14] = [
+    candidate(
+        "offsets.topic.replication.factor",
+        "3",
+        |cost| blames(cost, "offsets.topic.replication.factor"),
+        NEEDS_REASSIGNMENT,
+    ),
+    candidate(
+        "transaction.state.log.replication.factor",
+        "3",
+        |cost| blames(cost, "transaction.state.log.replication.factor"),
+        NEEDS_REASSIGNMENT,
+    ),
     candidate("acks", "all", loses, "Every send waits for the followers."),
     candidate(
         "min.insync.replicas",
         "2",
-        |cost| loses(cost) || fails(cost) || cost.longest_send() > 40_000_000,
+        |cost| loses(cost) || blames(cost, "min.insync.replicas"),
         "Writes with acks=all fail while a partition has one replica in sync.",
     ),
     candidate(
@@ -99,8 +121,27 @@ static CANDIDATES: [Candidate; 12] = [
 ];
 
 impl Candidate {
-    pub fn setting(&self) -> Given {
-        (self.name.to_owned(), self.value.to_owned())
+    fn setting(&self, subject: &Subject) -> Given {
+        let factor = self.value.parse::<usize>().ok().filter(|_| self.name.ends_with(".replication.factor"));
+        let value = factor.map(|factor| factor.min(subject.cluster.names.brokers.len()).to_string());
+        (self.name.to_owned(), value.unwrap_or_else(|| self.value.to_owned()))
+    }
+}
+
+/// The setting that helps most.
+pub(super) struct Remedy {
+    setting: Given,
+    /// What the setting costs, which the incidents do not show.
+    pub price: &'static str,
+    /// The cluster with the setting.
+    pub subject: Subject,
+    /// All incidents with the setting.
+    pub rows: Vec<Row>,
+}
+
+impl Remedy {
+    pub fn setting_in_words(&self) -> String {
+        format!("{}={}", self.setting.0, self.setting.1)
     }
 }
 
@@ -108,14 +149,7 @@ impl Candidate {
 pub(super) struct Advice {
     /// The settings that were run.
     pub tried: Vec<Given>,
-    /// The setting that helps most, and all incidents with it.
-    pub best: Option<(&'static Candidate, Vec<Row>)>,
-}
-
-/// Returns the user's settings with one more, which replaces a setting of the same name.
-pub(super) fn with(set: &[Given], also: Option<&Given>) -> Vec<Given> {
-    let others = set.iter().filter(|(name, _)| also.is_none_or(|also| also.0 != *name));
-    others.chain(also).cloned().collect()
+    pub best: Option<Remedy>,
 }
 
 fn total<'a>(costs: impl Iterator<Item = &'a Cost>) -> Harm {
@@ -131,28 +165,25 @@ pub(super) fn is_better(after: Harm, before: Harm) -> bool {
         .is_some_and(|(after, before)| after < before)
 }
 
-pub(super) fn advice(subject: &Subject, rows: &[Row], set: &[Given], seeds: &Range<u64>) -> Advice {
-    let mut worst: Vec<_> =
-        rows.iter().filter_map(|row| Some((row.incident, row.runs.as_ref().ok()?))).collect();
-    worst.sort_by_key(|(_, runs)| Reverse(runs.of_seed.harm()));
+pub(super) fn advice(subject: &Subject, rows: &[Row], plan: &Plan) -> Advice {
+    let mut worst: Vec<&Run> =
+        rows.iter().flat_map(|row| &row.runs).map(|runs| runs.most_harmful()).collect();
+    worst.sort_by_key(|run| Reverse(run.cost.harm()));
     worst.truncate(TRIED_ON);
-    let scenarios = |candidate: &'static Candidate| {
+    let applied = |candidate: &'static Candidate| {
         belongs_to_somebody(&subject.cluster.names, candidate.name, &subject.era).ok()?;
-        let set = with(set, Some(&candidate.setting()));
-        let all: Vec<ValidScenario> =
-            worst.iter().map(|(it, _)| subject.scenario(*it, &set).ok()).collect::<Option<_>>()?;
-        let has_effect =
-            |ready: &ValidScenario| !ready.unused.iter().any(|name| name.starts_with(candidate.name));
-        all.iter().all(has_effect).then_some((candidate, all))
+        let changed = subject.with(&candidate.setting(subject)).ok()?;
+        let has_effect = !changed.cluster.unused.iter().any(|name| name.starts_with(candidate.name));
+        has_effect.then_some((candidate, changed))
     };
-    let may_help = |candidate: &&Candidate| worst.iter().any(|(_, runs)| (candidate.may_help)(&runs.worst));
-    let tried: Vec<_> = CANDIDATES.iter().filter(may_help).filter_map(scenarios).collect();
-    let runs =
-        tried.iter().flat_map(|(_, all)| all.iter().zip(&worst).map(|(ready, (_, runs))| (ready, runs.seed)));
-    let costs = costs::run_all(&runs.collect::<Vec<_>>(), "single settings");
-    let before = total(worst.iter().map(|(_, runs)| &runs.of_seed));
-    let harms =
-        tried.iter().zip(costs.chunks(worst.len().max(1))).map(|((it, _), costs)| (*it, total(costs.iter())));
+    let may_help = |candidate: &&Candidate| worst.iter().any(|run| (candidate.may_help)(&run.cost));
+    let tried: Vec<_> = CANDIDATES.iter().filter(may_help).filter_map(applied).collect();
+    let harms = plan.map(&tried, "single settings", |(_, changed)| {
+        let costs = worst.iter().map(|run| run.cost_for(changed, &Roles::of(changed, run.seed).ok()?));
+        Some(total(costs.collect::<Option<Vec<Cost>>>()?.iter()))
+    });
+    let before = total(worst.iter().map(|run| &run.cost));
+    let harms = tried.iter().zip(harms).filter_map(|(tried, harm)| Some((tried, harm?)));
     let best = harms.filter(|(_, harm)| is_better(*harm, before)).reduce(|best, other| {
         if is_better(other.1, best.1) || !is_better(best.1, other.1) && other.1 < best.1 {
             other
@@ -160,14 +191,16 @@ pub(super) fn advice(subject: &Subject, rows: &[Row], set: &[Given], seeds: &Ran
             best
         }
     });
-    let confirmed = best.map(|(candidate, _)| {
-        let set = with(set, Some(&candidate.setting()));
-        (candidate, costs::rows(subject, &Incident::STANDARD, &set, seeds, "the best setting"))
+    let confirmed = best.map(|((candidate, changed), _)| Remedy {
+        setting: candidate.setting(subject),
+        price: candidate.price,
+        subject: changed.clone(),
+        rows: plan.rows(changed, &Incident::STANDARD, "the best setting"),
     });
     let harm = |rows: &[Row]| total(measured(rows).map(|(_, cost)| cost));
     Advice {
-        tried: tried.iter().map(|(candidate, _)| candidate.setting()).collect(),
-        best: confirmed.filter(|(_, after)| is_better(harm(after), harm(rows))),
+        tried: tried.iter().map(|(candidate, _)| candidate.setting(subject)).collect(),
+        best: confirmed.filter(|remedy| is_better(harm(&remedy.rows), harm(rows))),
     }
 }
 

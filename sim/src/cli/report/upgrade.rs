@@ -1,18 +1,19 @@
 //! The part of the report on an upgrade of the brokers and controllers. It begins with what gets worse.
 
-use super::Report;
-use super::costs::{self, Compared, Cost, Row, measured};
-use super::incidents::{Incident, Subject};
+use super::incidents::Incident;
+use super::runs::{Plan, Row, measured, worst_of};
+use super::subject::Subject;
 use crate::scenarios::validate::ValidScenario;
-use crate::search::jobs;
-use crate::tools::upgrade::{Features, Upgrade, default_in_words, worse_stories};
+use crate::tools::upgrade::{
+    Features, Unchanged, Upgrade, conditions_in_words, default_in_words, worse_stories_for,
+};
 use kafka::config::{self, ConfigKind};
+use kafka::era::Release;
 use kafka::fixes::{Fix, Here, Side, Weight};
 use serde::Serialize;
 
-/// A wait must change by this many percent, and by [`LEAST_CHANGE`], to count as different.
-const LEAST_PERCENT: u64 = 25;
-const LEAST_CHANGE: u64 = 1_000_000;
+/// The oldest clients that Kafka 4.0 supports.
+const OLDEST_CLIENTS: Release = Release::new(2, 1, 0);
 
 /// What an upgrade changes for the user's cluster.
 pub(super) struct Upgraded {
@@ -29,7 +30,10 @@ pub(super) struct Upgraded {
 /// A built-in scenario that ends worse in the new release.
 #[derive(Serialize)]
 pub(super) struct WorseStory {
+    pub title: String,
     pub lesson: String,
+    /// What happens after the upgrade but not before it, without the names of records and checks.
+    pub harm: String,
     pub before: String,
     pub after: String,
     pub command: String,
@@ -38,6 +42,8 @@ pub(super) struct WorseStory {
 /// The differences between the releases that apply to the user's file, each as a sentence.
 #[derive(Serialize)]
 pub(super) struct Changes {
+    /// What the new release needs in order to run at all.
+    pub requirements: Vec<String>,
     pub worse_incidents: Vec<String>,
     pub better_incidents: Vec<String>,
     pub worse_stories: Vec<WorseStory>,
@@ -45,88 +51,90 @@ pub(super) struct Changes {
     pub new_bugs: Vec<String>,
     pub removed_settings: Vec<String>,
     pub changed_defaults: Vec<String>,
-    /// The fixed bugs that can change the outcome of an incident.
+    /// The fixed bugs that can change the outcome of an incident, each with its conditions.
     pub fixed_bugs: Vec<String>,
 }
 
 impl Upgraded {
-    pub fn of(before: &Subject, subject: Subject, rows_before: &[Row], arguments: &Report) -> Upgraded {
-        let (set, seeds) = (&arguments.settings.set, &arguments.seeds);
-        let roll = costs::rows(before, &[Incident::RollingUpgrade], set, seeds, "the upgrade").remove(0);
-        let rows = costs::rows(&subject, &Incident::STANDARD, set, seeds, "incidents after the upgrade");
+    pub fn of(before: &Subject, subject: Subject, rows_before: &[Row], plan: &Plan) -> Upgraded {
+        let roll = plan.rows(before, &[Incident::RollingUpgrade], "the upgrade").remove(0);
+        let rows = plan.rows(&subject, &Incident::STANDARD, "incidents after the upgrade");
         let (cluster, (from, to)) = (&before.cluster, (before.era.release, subject.era.release));
-        let (features, kraft_after) = (Features::of(cluster), Features::of(&subject.cluster).kraft);
+        let (features, kraft_after, clients) =
+            (Features::of(cluster), subject.uses_kraft(), before.client_release());
         let upgrade = Upgrade::between(from, to);
         let applies = |fix: &&&Fix| fix.side == Side::Broker && features.is_affected_by(fix, kraft_after);
         let (gone, new) = (upgrade.gone.iter().filter(applies), upgrade.new.iter().filter(applies));
-        let stories = jobs::with_spinner("finding scenarios that end worse", || worse_stories(from, to));
-        let stories = stories.into_iter().filter(|story| {
-            let has_same_control_plane =
-                story.features.kraft == features.kraft || story.features.kraft && kraft_after;
-            has_same_control_plane && features.includes(story.features)
-        });
-        let pairs = || {
-            measured(rows_before).zip(measured(&rows)).map(|((it, before), (_, after))| (it, before, after))
+        let unchanged = Unchanged { clients, features: subject.own.cluster.features.clone() };
+        let stories =
+            worse_stories_for(from, to, Some(&unchanged), plan.threads).into_iter().filter(|story| {
+                let has_same_control_plane =
+                    story.features.kraft == features.kraft || story.features.kraft && kraft_after;
+                has_same_control_plane && features.includes(story.features)
+            });
+        let in_words = |fix: &Fix, behaviour: &str| {
+            let mark = if matches!(fix.here, Here::Left(_)) { " (not simulated)" } else { "" };
+            let conditions = conditions_in_words(fix, kraft_after, Some(clients));
+            format!(
+                "{}{mark}: {behaviour}{}",
+                fix.number,
+                conditions.map_or(String::new(), |it| format!(" {it}"))
+            )
         };
+        // A cluster that migrates to KRaft never had the bugs of KRaft in the old release.
+        let fixed = gone.clone().filter(|fix| !fix.has_price() && fix.weight == Weight::Outcome);
+        let fixed = fixed.filter(|fix| features.kraft || !fix.is_of_quorum());
         let changes = Changes {
-            worse_incidents: pairs()
-                .filter_map(|(it, before, after)| differences(it, before, after, true))
-                .collect(),
-            better_incidents: pairs()
-                .filter_map(|(it, before, after)| differences(it, before, after, false))
-                .collect(),
+            requirements: requirements(before, &subject),
+            worse_incidents: changed_incidents(rows_before, &rows, true),
+            better_incidents: changed_incidents(rows_before, &rows, false),
             worse_stories: Vec::from_iter(stories.map(|story| {
                 let [before, after] = story.results;
+                let command = format!("trial run {} --era {to}", story.story);
                 WorseStory {
+                    title: story.title,
                     lesson: story.lesson,
+                    harm: story.harm,
                     before,
                     after,
-                    command: format!("trial run {} --era {to}", story.story),
+                    command,
                 }
             })),
-            downsides: gone
-                .clone()
-                .filter(|fix| fix.has_price())
-                .map(|fix| in_words(fix, fix.after))
-                .collect(),
+            downsides: gone.filter(|fix| fix.has_price()).map(|fix| in_words(fix, fix.after)).collect(),
             new_bugs: new
                 .filter(|fix| fix.weight != Weight::Rare)
                 .map(|fix| in_words(fix, fix.before))
                 .collect(),
             removed_settings: subject.removed.clone(),
             changed_defaults: changed_defaults(&upgrade, cluster),
-            fixed_bugs: Vec::from_iter(
-                gone.filter(|fix| !fix.has_price() && fix.weight == Weight::Outcome)
-                    .map(|fix| in_words(fix, fix.before)),
-            ),
+            fixed_bugs: fixed
+                .map(|fix| in_words(fix, &format!("{} Fix: {}", fix.before, fix.after)))
+                .collect(),
         };
         Upgraded { subject, migrates: kraft_after && !features.kraft, roll, rows, changes }
     }
 }
 
-fn in_words(fix: &Fix, behaviour: &str) -> String {
-    let mark = if matches!(fix.here, Here::Left(_)) { " (not simulated)" } else { "" };
-    format!("{}{mark}: {behaviour}", fix.number)
+/// Lists the hard requirements of Kafka 4.0, from its upgrade notes, if the upgrade crosses that release.
+fn requirements(before: &Subject, after: &Subject) -> Vec<String> {
+    if !before.era.has_zookeeper() || after.era.has_zookeeper() {
+        return Vec::new();
+    }
+    let own = Some(before.client_release()).filter(|own| own.is_older_than(OLDEST_CLIENTS));
+    let own = own.map_or(String::new(), |own| format!(", and YOURS RUN {own}"));
+    vec![
+        "Java 17 for brokers, controllers and Connect".to_owned(),
+        "KRaft with metadata.version 3.3 or later".to_owned(),
+        format!("clients of {} or later (KIP-896){own}", OLDEST_CLIENTS.line()),
+    ]
 }
 
-/// Describes the figures of an incident that rise, or those that fall.
-fn differences(incident: Incident, before: &Cost, after: &Cost, rising: bool) -> Option<String> {
-    let figures = [
-        Compared::count("lost records", |cost| cost.records_lost),
-        Compared::count("skipped records", |cost| cost.records_skipped),
-        Compared::count("violated properties", |cost| cost.violated.len() as u64),
-        Compared::count("stuck readers", |cost| cost.stalls.len() as u64),
-        Compared::count("failed records", |cost| cost.records_failed),
-    ];
-    let changed = figures.into_iter().chain(Compared::LEAST_SEVERE).filter_map(|compared| {
-        let [before, after] = [before, after].map(compared.figure);
-        let (low, high) = if rising { (before, after) } else { (after, before) };
-        let is_clear =
-            high * 100 > low * (100 + LEAST_PERCENT) && (!compared.is_time || high - low >= LEAST_CHANGE);
-        is_clear.then(|| compared.change(before, after))
+/// Describes each incident that has figures which clearly rise, or with `rising` false which clearly fall.
+pub(super) fn changed_incidents(before: &[Row], after: &[Row], rising: bool) -> Vec<String> {
+    let changed = measured(before).filter_map(|(incident, cost)| {
+        Some(format!("{}: {}", incident.title(), cost.changes(worst_of(after, incident)?, rising)?))
     });
-    let changed: Vec<String> = changed.collect();
-    (!changed.is_empty()).then(|| format!("{}: {}", incident.title(), changed.join("; ")))
+    changed.collect()
 }
 
 /// Lists the simulated broker and topic settings whose default changes, unless the file sets them for all brokers.

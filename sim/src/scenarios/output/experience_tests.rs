@@ -154,7 +154,11 @@ fn a_group_without_a_coordinator_never_forms() {
     let reader =
         reader(&run(r#""group.id": "g", "auto.offset.reset": "earliest""#, r#""consumer-1": {}"#, &steps));
     assert!(reader.has_never_formed);
-    assert_eq!(reader.stalls[0].reason, "the partition has no owner, because the group has no coordinator");
+    assert_eq!(
+        reader.stalls[0].reason,
+        "the partition has no owner, because the group has no coordinator: __consumer_offsets has only 1 replica \
+         (offsets.topic.replication.factor), whose broker is not available"
+    );
 }
 
 #[test]

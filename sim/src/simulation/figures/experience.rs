@@ -36,6 +36,11 @@ impl Experience {
             nodes: &world.nodes,
             is_cut: &|one, other| links.is_cut(one, other) || links.is_cut(other, one),
             unread_since: &|group, partition| world.outages.unread_since(group, partition),
+            persistent_error: &|clients, partition| {
+                world.outages.errors.persistent(clients, partition, &world.nodes)
+            },
+            fatal_error: &|clients| world.outages.errors.fatal(clients, &world.nodes),
+            why_leaderless: &|partition| world.outages.why_leaderless(partition, &world.nodes, links),
         };
         let readers = world.checks.reader_figures(audit, &seen);
         let mut processing_latency = Histogram::default();

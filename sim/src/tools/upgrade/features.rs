@@ -59,9 +59,13 @@ impl Features {
     pub fn is_affected_by(self, fix: &Fix, kraft_after: bool) -> bool {
         match (fix.part, &fix.here) {
             (_, Here::Left(WhyNot::NewProtocol)) => false,
+            (_, Here::Left(WhyNot::Migration)) => kraft_after && !self.kraft,
+            (_, Here::Left(WhyNot::Directories)) if !self.log_directories => false,
             ("transaction", _) | (_, Here::Left(WhyNot::Transactions)) => self.transactions,
             ("group" | "group member" | "assignor", _) => self.groups,
             ("zookeeper-controller", _) => !self.kraft,
+            (_, Here::Left(WhyNot::Ensemble)) => !self.kraft,
+            _ if self.kraft && !fix.is_of_quorum() && fix.before.contains("ZooKeeper session") => false,
             _ => kraft_after || !fix.is_of_quorum(),
         }
     }

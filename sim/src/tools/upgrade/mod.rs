@@ -6,8 +6,10 @@
 //!    then again with only the changed rule taken from the other release. The report names the scenario only if these
 //!    runs show that the change causes a different result.
 //! 3. `worse` finds the built-in scenarios that end worse after the upgrade, whatever the cause.
-//! 4. `report` formats the result as text or JSON.
+//! 4. `conditions` says what a change needs besides the new release.
+//! 5. `report` formats the result as text or JSON.
 
+mod conditions;
 mod features;
 mod report;
 mod stories;
@@ -17,11 +19,12 @@ pub use report::{json, text};
 pub(crate) use stories::effect;
 pub use stories::{Seen, stories};
 pub(crate) use {
+    conditions::conditions_in_words,
     features::Features,
     features::producers_with_weak_acks,
     report::default_in_words,
     report::{text_with, worse_json},
-    worse::worse_stories,
+    worse::{Unchanged, violations_in_words, worse_stories, worse_stories_for},
 };
 
 use kafka::config::{ConfigKind, DefaultValue, Definition};

@@ -1,7 +1,7 @@
 //! Formats the upgrade report as text or JSON.
 
 use super::worse::Worse;
-use super::{Decision, Seen, Setting, Upgrade};
+use super::{Decision, Seen, Setting, Upgrade, conditions_in_words};
 use crate::observers::trace::layout::{page, wrapped};
 use kafka::config::{ConfigKind, DefaultValue};
 use kafka::era::Release;
@@ -138,6 +138,9 @@ impl Page {
             }
             _ => self.say(5, &format!("→ {}", fix.after)),
         }
+        if let Some(conditions) = conditions_in_words(fix, !self.to.has_zookeeper(), None) {
+            self.say(5, &conditions);
+        }
         if let Some(Seen { story: scenario, came: [old_result, new_result], .. }) = seen {
             let Page { from: old_release, to: new_release, .. } = *self;
             self.say(5, &format!("Result of `trial run {scenario} --era {old_release}`: {old_result}"));
@@ -253,6 +256,7 @@ pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
                 "before": fix.before,
                 "after": fix.after,
                 "first_in": fix.first_in.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                "conditions": conditions_in_words(fix, !upgrade.to.has_zookeeper(), None),
                 "has_a_price": fix.has_price(),
                 "simulated": here,
                 "why_not": why_not,

@@ -4,6 +4,7 @@
 //! file need not list either of them.
 
 use super::Features;
+use crate::observers::checkers::{PROPERTIES, PropertyKind};
 use crate::scenarios::builtin;
 use crate::scenarios::eras::{self, has_quorum};
 use crate::scenarios::file::{DeclaredLoss, Scenario, Verdict};
@@ -13,15 +14,20 @@ use crate::scenarios::run::{first_era, run, seed_of};
 use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::validate;
-use crate::search::jobs;
+use crate::scenarios::words::{Setting, Table};
+use crate::search::jobs::{Jobs, in_parallel};
 use kafka::era::{Era, Release};
 use std::cmp::Reverse;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// A built-in scenario that ends worse after an upgrade.
 #[derive(Clone, Debug)]
 pub(crate) struct Worse {
     pub story: &'static str,
+    pub title: String,
+    /// What happens only after the upgrade, without the names of records and properties.
+    pub harm: String,
     /// The scenario's lesson, or its title if it has none.
     pub lesson: String,
     /// The lost records and violated properties before and after the upgrade, as text.
@@ -34,14 +40,45 @@ pub(crate) struct Worse {
     violates_more: bool,
 }
 
+/// The parts of a user's cluster that an upgrade of its brokers does not change.
+pub(crate) struct Unchanged {
+    pub clients: Release,
+    /// The levels of the KRaft features that the user has chosen.
+    pub features: Table<Setting>,
+}
+
+/// Describes violated properties without their names. Invariants of Kafka's protocol are described only if no guarantee
+/// to users is broken.
+pub(crate) fn violations_in_words(names: &[String]) -> String {
+    let mut violated: Vec<_> =
+        PROPERTIES.iter().filter(|info| names.iter().any(|name| name == info.name)).collect();
+    if violated.iter().any(|info| info.kind != PropertyKind::Mechanism) {
+        violated.retain(|info| info.kind != PropertyKind::Mechanism);
+    }
+    violated.iter().map(|info| info.broken).collect::<Vec<_>>().join(", and ")
+}
+
 /// Returns the built-in scenarios that end worse in `to` than in `from`. Those that lose more records come first.
 pub(crate) fn worse_stories(from: Release, to: Release) -> Vec<Worse> {
+    worse_stories_for(from, to, None, None)
+}
+
+/// Returns the scenarios of [`worse_stories`] that also end worse if these parts of their cluster are unchanged.
+pub(crate) fn worse_stories_for(
+    from: Release,
+    to: Release,
+    unchanged: Option<&Unchanged>,
+    threads: Option<usize>,
+) -> Vec<Worse> {
     let all: Vec<_> = builtin::scenarios().collect();
-    let mut found = Vec::new();
-    jobs::in_order(
-        all.len(),
-        |index| worse_story(all[index], from, to),
-        |worse| {
+    let (mut found, stop) = (Vec::new(), AtomicBool::new(false));
+    in_parallel(
+        &Jobs { count: all.len(), threads, at_most: None, stop: &stop },
+        |index| {
+            let worse = worse_story(all[index], from, to, None)?;
+            if unchanged.is_some() { worse_story(all[index], from, to, unchanged) } else { Some(worse) }
+        },
+        |worse, _| {
             found.extend(worse);
             true
         },
@@ -52,7 +89,12 @@ pub(crate) fn worse_stories(from: Release, to: Release) -> Vec<Worse> {
 }
 
 /// Takes the name and the text of a built-in scenario, and returns how it ends if that is worse in `to` than in `from`.
-fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) -> Option<Worse> {
+fn worse_story(
+    (story, text): (&'static str, &str),
+    from: Release,
+    to: Release,
+    unchanged: Option<&Unchanged>,
+) -> Option<Worse> {
     let parsed = parse(Source::of(story, text)).ok()?;
     let scenario = &*parsed.scenario;
     let (before, after) = (nearest_verdicts(scenario, from), nearest_verdicts(scenario, to));
@@ -64,8 +106,20 @@ fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) 
     // An `expect` may hold only in the releases that the file lists, and would end the run in any other.
     let mut unchecked = parsed.clone();
     Arc::make_mut(&mut unchecked.scenario).steps.retain(|step| !matches!(step.bare(), Step::Expect(_)));
-    let in_release = |release| {
-        let ready = validate(unchecked.clone(), Some(&Era::of(release)), &[]).ok()?;
+    let in_release = |release: Release| {
+        let mut parsed = unchecked.clone();
+        if let Some(Unchanged { clients, features }) = unchanged {
+            let scenario = Arc::make_mut(&mut parsed.scenario);
+            // What the scenario itself sets is a part of its failure, so `add` leaves it as it is.
+            _ = scenario.cluster.eras.add("clients".to_owned(), clients.to_string());
+            for (name, level) in features.0.iter().filter(|_| release == to) {
+                _ = scenario.cluster.features.add(name.clone(), level.clone());
+            }
+            // The other releases of the scenario may not support these clients.
+            (scenario.verdicts, scenario.told) =
+                (Table(vec![(release.to_string(), Verdict::default())]), None);
+        }
+        let ready = validate(parsed, Some(&Era::of(release)), &[]).ok()?;
         let result = run(&ready, first_era(&ready), seed_of(&ready, None), false).ok()?;
         (result.unmet.is_none() || result.in_vain).then(|| (result, Features::of(&ready)))
     };
@@ -76,8 +130,15 @@ fn worse_story((story, text): (&'static str, &str), from: Release, to: Release) 
     let allowed_by = after.verdict.by.filter(|_| !violates_more);
     features.weak_acks = matches!(allowed_by, Some(DeclaredLoss::AcksNone | DeclaredLoss::AcksLeader));
     features.unclean_election = allowed_by == Some(DeclaredLoss::UncleanElection);
+    let new = after.verdict.violates.iter().filter(|name| !before.verdict.violates.contains(name));
+    let harm = match violates_more {
+        true => violations_in_words(&new.cloned().collect::<Vec<_>>()),
+        false => "more records are lost".to_owned(),
+    };
     (loses_more || violates_more).then(|| Worse {
         story,
+        title: scenario.title.clone(),
+        harm,
         lesson: scenario.lesson.clone().unwrap_or_else(|| scenario.title.clone()),
         results: [judged(&before), judged(&after)],
         changes_control_plane: has_quorum(scenario, &before.era) != has_quorum(scenario, &after.era),
@@ -124,7 +185,7 @@ mod tests {
             for pair in verdicts(&parsed.scenario).windows(2).filter(|_| parsed.scenario.rules.0.is_empty()) {
                 let ((from, before), (to, after)) = (pair[0], pair[1]);
                 if violates_more(before, after) || before.loses.is_empty() && !after.loses.is_empty() {
-                    assert!(worse_story((story, text), from, to).is_some(), "{story}, {from}..{to}");
+                    assert!(worse_story((story, text), from, to, None).is_some(), "{story}, {from}..{to}");
                     pairs += 1;
                 }
             }
@@ -139,10 +200,22 @@ mod tests {
     }
 
     #[test]
+    fn a_scenario_that_needs_new_clients_is_not_worse_with_the_old_ones() {
+        let [from, to] = ["1.0", "3.9"].map(|name| eras::read(name).unwrap().release);
+        let unchanged = Unchanged { clients: from, features: Table::default() };
+        let is_worse = |name: &str, unchanged| {
+            worse_story(builtin::scenarios().find(|(it, _)| *it == name).unwrap(), from, to, unchanged)
+                .is_some()
+        };
+        assert!(is_worse("consumer/slow-link", None) && !is_worse("consumer/slow-link", Some(&unchanged)));
+        assert!(is_worse("isr/stopped-follower", Some(&unchanged)));
+    }
+
+    #[test]
     fn a_scenario_that_an_upgrade_fixes_is_worse_only_in_the_downgrade() {
         let story = builtin::scenarios().find(|(name, _)| *name == "truncation/high-watermark").unwrap();
         let [old, new] = ["0.10.2", "2.8"].map(|name| eras::read(name).unwrap().release);
-        assert!(worse_story(story, old, new).is_none());
-        assert!(worse_story(story, new, old).unwrap().loses_more);
+        assert!(worse_story(story, old, new, None).is_none());
+        assert!(worse_story(story, new, old, None).unwrap().loses_more);
     }
 }

@@ -30,6 +30,8 @@ pub(crate) struct ReaderFigures {
     pub is_group: bool,
     /// The time from acknowledgement to processing of each distinct record, including the unprocessed ones.
     pub latency: Histogram,
+    /// The time from `send()` to the end of the run, for each unprocessed record.
+    pub(super) unprocessed_since_send: Histogram,
     /// The number of distinct records that were processed.
     pub processed: u64,
     pub unprocessed: u64,
@@ -51,7 +53,15 @@ pub(crate) struct Observations<'a> {
     pub is_cut: &'a dyn Fn(NodeId, NodeId) -> bool,
     /// Returns since when no member of a group has been reading a partition that was assigned before.
     pub unread_since: &'a dyn Fn(&Arc<str>, TopicPartition) -> Option<Time>,
+    /// Describes an error that these clients keep receiving from a coordinator or for a partition, with its cause.
+    pub persistent_error: &'a dyn Fn(Clients<'_>, Option<TopicPartition>) -> Option<String>,
+    /// Describes the last error of these clients with its cause, if a retry cannot overcome it.
+    pub fatal_error: &'a dyn Fn(Clients<'_>) -> Option<String>,
+    /// Says why a partition that has no leader does not get one.
+    pub why_leaderless: &'a dyn Fn(TopicPartition) -> Option<String>,
 }
+
+type Clients<'a> = &'a [NodeId];
 
 /// A reader at the end of the run.
 pub(super) struct ReaderAtEnd<'a> {
@@ -67,6 +77,7 @@ pub(super) struct ReaderAtEnd<'a> {
     pub backlogs: BTreeMap<TopicPartition, Backlog>,
     processed: u64,
     skipped: u64,
+    unprocessed_since_send: Histogram,
 }
 
 /// The consumer that a partition is assigned to. Of several, this is the one with the highest position.
@@ -181,6 +192,7 @@ impl Checks {
             backlogs,
             processed,
             skipped: 0,
+            unprocessed_since_send: Histogram::default(),
         };
         self.forget_lost_records(&mut reader, nodes);
         reader
@@ -231,7 +243,7 @@ impl Checks {
             let compacted =
                 removed.filter(|removed| !removed.cause.is_retention()).map_or(0, |removed| removed.records);
             let remaining = (send.count as u64).saturating_sub(compacted);
-            let records = Acknowledged { offsets, log_start, remaining, at };
+            let records = Acknowledged { offsets, log_start, remaining, sent_at: send.at, at };
             for index in indexes {
                 let reader = &mut readers[*index];
                 if *fate != RecordFate::Open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
@@ -274,6 +286,7 @@ impl Checks {
             has_never_formed,
             stalls,
             latency: reader.measurements.latency,
+            unprocessed_since_send: reader.unprocessed_since_send,
         }
     }
 }
@@ -285,6 +298,7 @@ struct Acknowledged {
     log_start: Offset,
     /// The number of records that compaction has not removed. Which offsets they have is not known.
     remaining: u64,
+    sent_at: Time,
     at: Time,
 }
 
@@ -295,6 +309,7 @@ impl ReaderAtEnd<'_> {
             offsets: Range { start: first, end },
             log_start,
             mut remaining,
+            sent_at,
             at: acknowledged_at,
         } = *records;
         let progress = &self.measurements.partitions[&partition];
@@ -323,6 +338,7 @@ impl ReaderAtEnd<'_> {
                 backlog.oldest = Some((offset.min(lowest), at.min(acknowledged_at)));
                 backlog.records += records;
                 self.measurements.latency.record_times(now.since(acknowledged_at), records);
+                self.unprocessed_since_send.record_times(now.since(sent_at), records);
             }
         }
     }

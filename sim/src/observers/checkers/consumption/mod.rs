@@ -5,9 +5,10 @@
 //! simulated application, so its records count as processed when `poll` returns them.
 //!
 //! This file follows the run. `backlog.rs` accounts for the records that are not processed when the run ends, and
-//! `stall.rs` says why a reader makes no progress.
+//! `stall.rs` says why a reader makes no progress. `end_to_end.rs` measures the time from `send()` to processing.
 
 mod backlog;
+mod end_to_end;
 mod rebalances;
 mod stall;
 
@@ -23,6 +24,7 @@ use super::spans::Spans;
 use crate::base::facts::Handed;
 use crate::base::histogram::Histogram;
 use crate::base::nodes::Nodes;
+use end_to_end::ProcessingTimes;
 use kafka::command::Delivery;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::RebalanceEvent;
@@ -44,6 +46,8 @@ struct State {
     readers: BTreeMap<Reader, Measurements>,
     /// For each consumer, the records that `poll` has returned and that the application has not processed yet.
     polled: BTreeMap<NodeId, VecDeque<Polled>>,
+    /// `None` unless the run measures the time from `send()` to processing.
+    processing_times: Option<ProcessingTimes>,
 }
 
 /// Consecutive records of one batch that `poll` has returned.
@@ -116,7 +120,7 @@ impl Consumption {
 
     /// Forgets the offsets of a deleted partition, because a new topic with the same name uses them again.
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        let State { readers, polled } = Arc::make_mut(&mut self.0);
+        let State { readers, polled, .. } = Arc::make_mut(&mut self.0);
         readers.values_mut().for_each(|reader| drop(reader.partitions.remove(&partition)));
         polled.values_mut().for_each(|queue| queue.retain(|records| records.partition != partition));
     }
@@ -134,7 +138,7 @@ impl Consumption {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
                 let Some(log) = history.get(*partition) else { return };
-                let State { readers, polled } = Arc::make_mut(&mut self.0);
+                let State { readers, polled, processing_times } = Arc::make_mut(&mut self.0);
                 let (reader, queue) = (measurements(readers, node, nodes), polled.entry(node).or_default());
                 let member = nodes.member(node);
                 while queue.front().is_some_and(|records| records.was_dropped_by(member)) {
@@ -152,16 +156,18 @@ impl Consumption {
                     });
                 });
                 if member.is_none() {
-                    queue.drain(..).for_each(|records| reader.on_processed(&records, log, now));
+                    queue
+                        .drain(..)
+                        .for_each(|records| reader.on_processed(&records, log, now, processing_times));
                 }
             }
             Delivery::Worked(range) => {
                 let Some(log) = history.get(range.partition) else { return };
-                let State { readers, polled } = Arc::make_mut(&mut self.0);
+                let State { readers, polled, processing_times } = Arc::make_mut(&mut self.0);
                 let (reader, queue) = (measurements(readers, node, nodes), polled.entry(node).or_default());
                 let mut left = range.from..range.to;
                 while let Some(records) = take_start(queue, range.partition, &mut left) {
-                    reader.on_processed(&records, log, now);
+                    reader.on_processed(&records, log, now, processing_times);
                 }
             }
             Delivery::PositionReset { partition, from, to } => {
@@ -251,7 +257,13 @@ impl Measurements {
         progress
     }
 
-    fn on_processed(&mut self, records: &Polled, log: &CommittedLog, now: Time) {
+    fn on_processed(
+        &mut self,
+        records: &Polled,
+        log: &CommittedLog,
+        now: Time,
+        times: &mut Option<ProcessingTimes>,
+    ) {
         let Some(progress) = self.partitions.get_mut(&records.partition) else { return };
         let Range { start, end } = records.offsets;
         // The lag falls only when records are processed, so it is highest just before that.
@@ -266,6 +278,10 @@ impl Measurements {
         }
         self.longest_processing = self.longest_processing.max(now.since(records.polled_at));
         if new > 0 {
+            if let Some(times) = times {
+                let first_time = progress.done.missing(start, end).into_iter();
+                times.extend(first_time.map(|(from, to)| (records.partition, from..to, now)));
+            }
             progress.done.add(start, end, 0);
             (progress.next, progress.advanced_at) = (progress.next.max(end), now);
             self.latency.record_times(now.since(records.acknowledged_at), new);

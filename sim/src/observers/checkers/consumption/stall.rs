@@ -1,11 +1,14 @@
 //! Finds the readers that make no progress when the run ends, and the partitions that have no owner, with the reason.
+//!
+//! A reason rests on a lasting state, such as a cut link, or on the errors that the consumers keep receiving. What a
+//! consumer happens to know in the last instant, such as its coordinator, proves nothing: it changes with each retry.
 
 use super::backlog::{Backlog, Observations, Owner, ReaderAtEnd};
-use crate::base::nodes::Status;
+use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::consumed::Reader;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
-use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
+use crate::observers::checkers::memory::groups_seen::offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::properties::stable_offset_arrives::last_stable;
 use kafka::consumer::Consumer;
@@ -77,6 +80,11 @@ pub(super) fn stalls(reader: &ReaderAtEnd<'_>, checks: &Checks, seen: &Observati
     stalls
 }
 
+/// Returns a statement, followed by a separator and a detail if there is one.
+fn joined(statement: &str, separator: &str, detail: Option<String>) -> String {
+    detail.map_or(statement.to_owned(), |detail| format!("{statement}{separator}{detail}"))
+}
+
 impl Diagnosis<'_> {
     /// Returns since when records have been waiting without any new record of the partition being processed. If no
     /// record waits, returns since when the partition has had no owner among the running members.
@@ -86,7 +94,11 @@ impl Diagnosis<'_> {
                 Some(acknowledged_at.max(self.reader.measurements.partitions.get(&partition)?.advanced_at))
             }
             (None, Reader::Group(group)) if !self.reader.consumers.is_empty() => {
+                let subscribers = self.members().filter(|(_, member)| !member.membership.is_alone());
+                let subscribed_at = subscribers.map(|(_, member)| member.subscribed_at()).min();
+                let has_formed = self.reader.measurements.rebalances.has_any();
                 (self.seen.unread_since)(group, partition)
+                    .or(subscribed_at.filter(|_| !has_formed))
                     .filter(|_| !self.reader.owners.contains_key(&partition))
             }
             (None, _) => None,
@@ -95,6 +107,34 @@ impl Diagnosis<'_> {
 
     fn members(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         self.reader.consumers.iter().filter_map(|(node, consumer)| Some((*node, consumer.member()?)))
+    }
+
+    fn consumers(&self) -> Vec<NodeId> {
+        self.reader.consumers.iter().map(|(node, _)| *node).collect()
+    }
+
+    /// Adds the reason why a partition gets no leader to a statement that it has none.
+    fn with_why_leaderless(&self, statement: &str, partition: TopicPartition) -> String {
+        joined(statement, ": ", (self.seen.why_leaderless)(partition))
+    }
+
+    /// Adds the error that has ended the applications of these consumers to a statement that they have ended.
+    fn with_fatal_error(&self, statement: &str, consumers: &[NodeId]) -> String {
+        joined(statement, ". The last error was ", (self.seen.fatal_error)(consumers))
+    }
+
+    /// Adds the error that the transactional producers keep receiving to a statement about a `transform`.
+    fn with_transaction_error(&self, statement: &str) -> String {
+        let slots = self.seen.nodes.slots.iter().zip(0..);
+        let transactional = slots.filter(
+            |(slot, _)| matches!(&*slot.process, Process::Producer(it) if it.transactional_id().is_some()),
+        );
+        let producers: Vec<NodeId> = transactional.map(|(_, index)| NodeId(index)).collect();
+        joined(
+            statement,
+            ". A transactional producer keeps receiving ",
+            (self.seen.persistent_error)(&producers, None),
+        )
     }
 
     /// Says why the reader is stuck in a partition. Returns `None` if its owner is only busy with other partitions.
@@ -128,6 +168,8 @@ impl Diagnosis<'_> {
         {
             reason += &format!(", because its offset commits fail with {exception}");
         }
+        reason =
+            joined(&reason, ". It keeps receiving ", (self.seen.persistent_error)(&self.consumers(), None));
         let has_no_workers =
             |it: &Consumer| it.member().is_some_and(|it| it.application.processing.threads == 0);
         let polling = self.reader.consumers.iter().filter(|(_, consumer)| has_no_workers(consumer));
@@ -142,22 +184,44 @@ impl Diagnosis<'_> {
         reason
     }
 
+    /// Says why the members cannot use their group coordinator, if the state of the coordinator or the network does.
+    fn why_no_coordinator(&self) -> Option<String> {
+        const NONE: &str = "the group has no coordinator";
+        let (nodes, Reader::Group(group)) = (self.seen.nodes, &self.reader.reader) else { return None };
+        let Some(log) = offsets_partition(self.history, nodes, group) else {
+            let error = (self.seen.persistent_error)(&self.consumers(), None);
+            return Some(joined(NONE, ". Its members keep receiving ", error));
+        };
+        let Some(coordinator) = log.current_leader().map(|index| log.replicas[index].node) else {
+            return Some(self.with_why_leaderless(NONE, log.partition));
+        };
+        if nodes.slot(coordinator).status == Status::Paused {
+            let paused = format!("the group coordinator, {}, is paused", nodes.name(coordinator));
+            return Some(self.with_why_leaderless(&paused, log.partition));
+        }
+        let is_cut_off = self.members().all(|(node, _)| (self.seen.is_cut)(node, coordinator));
+        is_cut_off.then(|| "no member can reach the group coordinator".to_owned())
+    }
+
     fn why_no_owner(&self) -> String {
         let nodes = self.seen.nodes;
-        let Reader::Group(group) = &self.reader.reader else { return "it is not assigned".to_owned() };
+        if matches!(self.reader.reader, Reader::Alone(_)) {
+            return "it is not assigned".to_owned();
+        }
         let all = |test: &dyn Fn(NodeId, &Member) -> bool| self.members().all(|(node, it)| test(node, it));
         let why = if all(&|_, member| member.application.has_ended()) {
-            "every member has stopped after `poll` threw an exception"
+            return self.with_fatal_error(
+                "every member has stopped after `poll` threw an exception",
+                &self.consumers(),
+            );
         } else if all(&|node, member| {
             nodes.slot(node).status == Status::Paused || member.application.doing == Doing::Nothing
         }) {
-            "no member calls `poll`"
-        } else if led_offsets_partition(self.history, nodes, group).is_none() {
-            "the group has no coordinator"
-        } else if all(&|node, member| {
-            member.membership.coordinator().is_none_or(|(_, broker)| (self.seen.is_cut)(node, broker))
-        }) {
-            "no member can reach the group coordinator"
+            return self.with_transaction_error("no member calls `poll`");
+        } else if let Some(why) = self.why_no_coordinator() {
+            return why;
+        } else if let Some(error) = (self.seen.persistent_error)(&self.consumers(), None) {
+            return format!("the members keep receiving {error}");
         } else if let Some((began, _)) =
             self.members().filter_map(|(_, it)| it.membership.join_requests()).min()
         {
@@ -188,12 +252,13 @@ impl Diagnosis<'_> {
         }
         match application {
             Some(it) if it.has_ended() => {
-                return Some(format!("{name} has stopped after `poll` threw an exception"));
+                let stopped = format!("{name} has stopped after `poll` threw an exception");
+                return Some(self.with_fatal_error(&stopped, &[node]));
             }
             Some(it) if it.doing == Doing::Nothing && self.is_transform => {
-                return Some(format!(
+                return Some(self.with_transaction_error(&format!(
                     "{name} is not calling `poll`; a `transform` polls only after its last transaction has ended"
-                ));
+                )));
             }
             Some(it) if it.doing == Doing::Nothing => {
                 return Some(format!("{name} has stopped calling `poll`"));
@@ -202,7 +267,7 @@ impl Diagnosis<'_> {
         }
         let (is_busy, advances) = (self.reader.busy.contains(&node), self.advancing.contains(&node));
         let Some(leader) = leader.filter(|leader| nodes.slot(leader.node).status == Status::Up) else {
-            return Some("the partition has no leader".to_owned());
+            return Some(self.with_why_leaderless("the partition has no leader", log.partition));
         };
         Some(if (self.seen.is_cut)(node, leader.node) {
             format!("{name} cannot reach the leader, {}", nodes.name(leader.node))
@@ -213,10 +278,18 @@ impl Diagnosis<'_> {
         } else if has_paused {
             format!("{name} has paused the partition")
         } else if first >= leader.high_watermark {
-            "the records are not replicated, so the high watermark is below them".to_owned()
+            let view = nodes.broker(leader.node).and_then(|broker| broker.replica(log.partition));
+            let small_isr = view.filter(|it| it.isr.len() < it.min_insync_replicas).map(|it| {
+                format!("min.insync.replicas is {}, but the ISR has {}", it.min_insync_replicas, it.isr.len())
+            });
+            joined("the records are not replicated, so the high watermark is below them", ": ", small_isr)
         } else if consumer.reads_committed() && last_stable(log, nodes).is_some_and(|stable| stable <= first)
         {
-            "an open transaction holds back the last stable offset".to_owned()
+            self.with_transaction_error("an open transaction holds back the last stable offset")
+        } else if let Some(error) = (self.seen.persistent_error)(&[node], Some(log.partition)) {
+            format!("{name} keeps receiving {error}")
+        } else if application.is_some_and(|it| matches!(it.doing, Doing::Commits { .. })) {
+            joined(&format!("{name} waits for an offset commit"), ", and ", self.why_no_coordinator())
         } else {
             format!("`poll` returns none of the records to {name}")
         })
