@@ -49,6 +49,7 @@ const CONDITIONS: &[(&str, &[Condition])] = &[
     ("KAFKA-13435", &[Clients("3.2.0")]),
     ("KAFKA-13587", &[Protocol("3.2-IV0")]),
     ("KAFKA-14140", &[Protocol("2.7-IV2")]),
+    ("KAFKA-14145", &[Feature(METADATA, "4.1-IV1")]),
     ("KAFKA-14538", &[Feature(METADATA, "3.6-IV1")]),
     ("KAFKA-14561", &[VERIFICATION]),
     ("KAFKA-14562", TRANSACTIONS_V2),
