@@ -8,6 +8,7 @@ mod groups;
 mod kraft;
 mod log_dirs;
 mod operators;
+mod producer_recovery;
 mod refusals;
 mod requests;
 mod topics;

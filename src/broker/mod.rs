@@ -37,6 +37,7 @@ mod threads;
 mod transactions;
 mod txn_markers;
 mod verification;
+mod verified_sequences;
 
 #[doc(hidden)]
 pub use crate::compat::broker_paths::*;

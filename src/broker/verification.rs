@@ -14,7 +14,7 @@
 //! rejects the records (see `rules::ended_meanwhile`).
 //!
 //! If the verification of a batch fails, the leader must not append a later batch of the same producer ahead of that
-//! batch (see `rules::verified_sequence`).
+//! batch (see `verified_sequences.rs`).
 //!
 //! In two cases, the result depends on the Kafka release:
 //!
@@ -24,12 +24,13 @@
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::transactions::with_rule;
+use crate::broker::verified_sequences::VerifiedSequences;
 use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::coordinator::Requester;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
-use crate::ids::{CallId, NodeId, ProducerIdAndEpoch, TopicPartition};
+use crate::ids::{CallId, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::ApiKey;
 use crate::messages::add_partitions_to_txn::{
@@ -37,9 +38,8 @@ use crate::messages::add_partitions_to_txn::{
 };
 use crate::messages::produce::{ADDS_PARTITIONS, ProduceRequest};
 use crate::messages::txn_offset_commit::{ADDS_PARTITION, TxnOffsetCommitRequest};
-use crate::node::{Channel, Env, ReplyTo};
+use crate::node::{Channel, Env};
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// How long a partition leader waits before it resends AddPartitionsToTxn to a busy transaction coordinator
@@ -63,25 +63,9 @@ type Refused<E> = Vec<(TopicPartition, E)>;
 pub(super) enum HeldRequest {
     /// A Produce request that is waiting for transaction verification. `invalid` lists the request's partitions that
     /// the broker rejected before the verification started.
-    Produce {
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: ProduceRequest,
-        invalid: Refused<ErrorCode>,
-    },
+    Produce { context: RequestContext, request: ProduceRequest, invalid: Refused<ErrorCode> },
     /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
     Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused<KafkaError> },
-}
-
-impl HeldRequest {
-    /// Returns the base sequence number of the records that this Produce request has for a partition. Returns `None`
-    /// for a TxnOffsetCommit request.
-    fn sequence_in(&self, partition: TopicPartition) -> Option<i32> {
-        let HeldRequest::Produce { request, .. } = self else { return None };
-        let (_, records) = request.partitions.iter().find(|(of, _)| *of == partition)?;
-        Some(records.entries().first()?.header.base_sequence)
-    }
 }
 
 /// A pending verification: one AddPartitionsToTxn request to the transaction coordinator.
@@ -106,17 +90,14 @@ struct Verification {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
     pending: Vec<Verification>,
-    /// For each (partition, producer id): the producer's epoch, and the lowest sequence number that the producer has
-    /// sent in that epoch. While the partition has no producer state for a producer, the leader uses this number to
-    /// detect an out-of-order first batch.
-    lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
+    sequences: VerifiedSequences,
 }
 
 impl Verifications {
     /// Marks a producer's pending transaction verifications for a partition as stale. Called when a commit or abort
     /// marker ends the producer's transaction in that partition.
     pub fn on_marker(&mut self, partition: TopicPartition, producer_id: i64) {
-        self.lowest.remove(&(partition, producer_id));
+        self.sequences.on_marker(partition, producer_id);
         for pending in self.pending.iter_mut().filter(|pending| pending.producer.0 == producer_id) {
             if pending.partitions.contains(&partition) {
                 pending.ended.push(partition);
@@ -127,26 +108,10 @@ impl Verifications {
     /// Discards the transaction verification state of a deleted replica, as Kafka does by storing that state in the log
     /// object. A verification that started before the deletion is therefore invalid if the partition is created again.
     pub fn on_replica_deleted(&mut self, partition: TopicPartition) {
-        self.lowest.retain(|(of, _), _| *of != partition);
+        self.sequences.on_replica_deleted(partition);
         for pending in self.pending.iter_mut().filter(|pending| pending.partitions.contains(&partition)) {
             pending.ended.push(partition);
         }
-    }
-
-    /// Remembers the base sequence of a batch that a producer has tried to write. Returns the lowest base sequence that
-    /// the producer has tried in its current epoch. While the partition has no producer state for the producer, the
-    /// leader uses that number to detect an out-of-order first batch.
-    fn record_attempt(
-        &mut self,
-        partition: TopicPartition,
-        (id, epoch): ProducerIdAndEpoch,
-        sequence: i32,
-    ) -> i32 {
-        let lowest = self.lowest.entry((partition, id)).or_insert((epoch, sequence));
-        if epoch > lowest.0 || epoch == lowest.0 && sequence < lowest.1 {
-            *lowest = (epoch, sequence);
-        }
-        lowest.1
     }
 
     /// Returns the next time at which a transaction verification request is resent to the transaction coordinator.
@@ -159,12 +124,11 @@ impl Verifications {
 impl DataPlane {
     /// Handles Produce. A transaction's first records for a partition are verified before they are appended.
     pub(super) fn on_produce(&mut self, context: RequestContext, request: ProduceRequest, env: &mut Env<'_>) {
-        let RequestContext { reply_to, from, version } = context;
-        let mut invalid = self.invalid_partitions(&request, version);
+        let mut invalid = self.invalid_partitions(&request, context.version);
         let Some(id) = request.transactional_id.clone() else {
-            return self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env);
+            return self.append_produced(context, request, invalid, env);
         };
-        let adds = version >= ADDS_PARTITIONS;
+        let adds = context.version >= ADDS_PARTITIONS;
         let asks = self.era.rules.transaction_verification.asks(false);
         let mut producer = None;
         let mut partitions = Vec::new();
@@ -176,7 +140,7 @@ impl DataPlane {
             producer = Some((header.producer_id, header.producer_epoch));
             let is_valid = invalid.iter().all(|(refused, _)| refused != partition);
             if is_valid && self.starts_transaction(*partition, (header.producer_id, header.producer_epoch)) {
-                partitions.push(*partition);
+                partitions.push((*partition, header));
             }
         }
         match producer
@@ -191,11 +155,42 @@ impl DataPlane {
                         invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower).into()));
                     }
                 }
-                let held = HeldRequest::Produce { reply_to, from, version, request, invalid };
-                self.verify(held, id, producer, partitions, adds, env);
+                let held = HeldRequest::Produce { context, request, invalid };
+                self.verify(held, id, producer, partitions.iter().map(|(of, _)| *of).collect(), adds, env);
+                let transactions =
+                    self.transactions.as_mut().expect("`verify` has created the transaction state");
+                for (partition, header) in partitions {
+                    let replica =
+                        self.replicas.partition(partition).expect("this broker leads the partition");
+                    transactions.verifications.sequences.on_verification(replica, &header, adds);
+                }
             }
-            None => self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env),
+            None => self.append_produced(context, request, invalid, env),
         }
+    }
+
+    /// Passes a Produce request to the replicas. `refused` lists the partitions that are already rejected.
+    fn append_produced(
+        &mut self,
+        RequestContext { reply_to, from, version }: RequestContext,
+        request: ProduceRequest,
+        mut refused: Refused<ErrorCode>,
+        env: &mut Env<'_>,
+    ) {
+        if let Some(transactions) = &self.transactions {
+            let (sequences, rule) = (&transactions.verifications.sequences, self.era.rules.verified_sequence);
+            for (partition, records) in &request.partitions {
+                if let Some(replica) =
+                    self.replicas.partition(*partition).filter(|replica| replica.is_leader())
+                    && let Some(batch) = records.entries().first()
+                    && refused.iter().all(|(of, _)| of != partition)
+                    && sequences.refuses(replica, &batch.header, rule, env)
+                {
+                    refused.push((*partition, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
+                }
+            }
+        }
+        self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
     }
 
     /// Handles TxnOffsetCommit. The transaction is verified first if this is its first write to the offsets partition.
@@ -356,15 +351,6 @@ impl DataPlane {
         for partition in partitions {
             let log = self.replicas.partition(partition).map(|replica| &replica.log);
             let known = log.and_then(|log| Some(log.producers().known().get(&producer.0)?.epoch));
-            let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
-            let verifications = &mut self.with_transactions().verifications;
-            if known.is_some() {
-                // The log now has a batch from this producer, so the leader no longer needs to remember the lowest
-                // sequence number that the producer has tried. That number can be left over from a batch that passed
-                // transaction verification but was then rejected.
-                verifications.lowest.remove(&(partition, producer.0));
-            }
-            let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));
             let rules = &self.era.rules;
             let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
             let error = match (error, &held) {
@@ -372,28 +358,21 @@ impl DataPlane {
                     let of_offsets = matches!(held, HeldRequest::Offsets { .. });
                     env.decide(rules.lost_verification, |rule| rule.error(of_offsets))
                 }
-                (Some(error), HeldRequest::Produce { version, .. }) => produce_error(error, *version, adds),
+                (Some(error), HeldRequest::Produce { context, .. }) => {
+                    produce_error(error, context.version, adds)
+                }
                 (Some(error), HeldRequest::Offsets { .. }) => offset_commit_error(error),
                 (None, _) if ended.contains(&partition) => {
                     env.decide(rules.ended_meanwhile, |rule| rule.error(known > Some(producer.1)))
                 }
-                (None, _) => {
-                    let is_first = |(own, lowest)| {
-                        env.decide(rules.verified_sequence, |rule| rule.accepts(own, lowest, adds))
-                    };
-                    if tried.is_none_or(is_first) {
-                        continue;
-                    }
-                    KafkaError::OutOfOrderSequenceNumber
-                }
+                (None, _) => continue,
             };
             refused.push((partition, error));
         }
         match held {
-            HeldRequest::Produce { reply_to, from, version, request, invalid } => {
+            HeldRequest::Produce { context, request, invalid } => {
                 let unverified = refused.into_iter().map(|(partition, error)| (partition, error.into()));
-                let refused = unverified.chain(invalid).collect();
-                self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
+                self.append_produced(context, request, unverified.chain(invalid).collect(), env);
             }
             HeldRequest::Offsets { requester, request, unknown } => {
                 let unverified = refused.first().map(|(_, error)| *error);

@@ -104,6 +104,15 @@ impl ProducerEntry {
         self.transaction.is_none() && self.last_timestamp <= since
     }
 
+    /// Returns the retained batch of which this batch is a duplicate (`findDuplicateBatch`).
+    pub(crate) fn original_of(&self, header: &BatchHeader) -> Option<&Remembered> {
+        let batch = Remembered::of(header);
+        let same = |old: &&Remembered| {
+            (old.last_sequence, old.offset_delta) == (batch.last_sequence, batch.offset_delta)
+        };
+        self.batches.iter().find(same).filter(|_| self.epoch == header.producer_epoch)
+    }
+
     fn enter_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.epoch = epoch;
@@ -196,14 +205,9 @@ impl ProducerStates {
         };
         let Some(known) = known else { return check_first() };
         let batch = Remembered::of(header);
-        if known.epoch == header.producer_epoch && !of_coordinator {
-            let same = |old: &&Remembered| {
-                (old.last_sequence, old.offset_delta) == (batch.last_sequence, batch.offset_delta)
-            };
-            if let Some(old) = known.batches.iter().find(same) {
-                let first = old.last_offset + -i64::from(old.offset_delta);
-                return Err(LogError::Duplicate { first, last: old.last_offset, timestamp: old.timestamp });
-            }
+        if let Some(old) = known.original_of(header).filter(|_| !of_coordinator) {
+            let first = old.last_offset + -i64::from(old.offset_delta);
+            return Err(LogError::Duplicate { first, last: old.last_offset, timestamp: old.timestamp });
         }
         if known.epoch == NO_EPOCH && known.transaction.is_none() {
             return check_first();

@@ -17,7 +17,7 @@ use crate::config::BrokerConfig;
 use crate::coordinator::{
     LoadState, OwnedPartitions, Requester, Store, WriteQueue, is_valid_id, partition_for,
 };
-use crate::era::Era;
+use crate::era::{Era, Release, ReleaseRange};
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
 use crate::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -28,6 +28,10 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Time, Timers};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// The releases in which the coordinator's cache keeps the start time of the last transaction after InitProducerId,
+/// although the log record has none (`completeTransitionTo`). DescribeTransactions and ListTransactions use that time.
+const KEEPS_START: &[ReleaseRange] = &[(Release::FIRST, Release::new(4, 1, 0))];
 
 /// A transactional id, as a shared string that is cheap to clone.
 pub(super) type Name = Arc<str>;
@@ -249,7 +253,9 @@ impl TransactionCoordinator {
                     metadata.pending = Some(next.state);
                     return env.note(|| Note::Transaction(id, TransactionNote::Blocked));
                 }
-                metadata.now = next;
+                let keeps_start =
+                    next.state == TransactionState::Empty && self.era.release.is_in(KEEPS_START);
+                metadata.now = if keeps_start { TransitMetadata { start: last, ..next } } else { next };
                 self.on_changed(&id, epoch, response, env);
             }
             (Err(error), Some(next)) => {

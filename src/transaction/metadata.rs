@@ -30,7 +30,7 @@ pub struct TransitMetadata {
     /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The producer epoch before the latest epoch bump. The coordinator uses it to recognise a retry from a producer
-    /// that has not learned its new epoch yet. It is set only if the producer was using the epoch that was bumped.
+    /// that has not learned its new epoch yet. It is [`NO_EPOCH`] if the bump has fenced the producer permanently.
     pub last_epoch: i16,
     /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
@@ -368,9 +368,8 @@ impl TransactionMetadata {
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
-            // The coordinator aborts the transaction itself, and bumps the producer epoch. Clear the previous epoch
-            // (`last_epoch`), which is kept to recognise retries. No producer requested this bump, so no later request
-            // can be a retry of it.
+            // The coordinator aborts the transaction itself, and bumps the producer epoch. The caller decides whether
+            // the producer may recover with its previous epoch (rule `coordinators-abort`).
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             // With `transaction.version` 2, a commit must bump the producer epoch. If the epoch is already 32767, Kafka
             // throws an exception, so return UNKNOWN_SERVER_ERROR.

@@ -171,7 +171,9 @@ impl TransactionCoordinator {
         let ending = Ending { producer, committed: false, by_producer: false, bumps: false };
         if let Ended::Prepare(next) = metadata.end(ending, env.wall, || None)? {
             let client_version = if version >= 2 { version } else { 0 };
-            self.store(id, epoch, TransitMetadata { client_version, next_id, ..next }, response);
+            let rule = self.era.rules.coordinators_abort;
+            let last_epoch = rule.retried_epoch(metadata.now.producer.1, version).unwrap_or(NO_EPOCH);
+            self.store(id, epoch, TransitMetadata { client_version, last_epoch, next_id, ..next }, response);
         }
         Ok(())
     }

@@ -2,8 +2,9 @@
 //! over the transactional id.
 //!
 //! With `transaction.version` 2, a producer may continue after its transaction has timed out. It first sends its own
-//! abort request, which still has its old producer epoch. The coordinator accepts this request if its own abort bumped
-//! the epoch once. If it bumped the epoch twice, it fences the producer.
+//! abort request, or InitProducerId, still with its old producer epoch. The coordinator accepts either as a retry if its
+//! own abort bumped the epoch once. If it bumped the epoch twice, it fences the producer. With older transaction
+//! versions, the coordinator's abort always fences the producer.
 
 use crate::era::Release;
 
@@ -35,6 +36,15 @@ impl CoordinatorsAbort {
         }
     }
 
+    /// Returns the producer epoch with which InitProducerId counts as a retry after the coordinator's abort
+    /// (`lastProducerEpoch`). `epoch` is the producer epoch of the aborted transaction.
+    pub(crate) fn retried_epoch(self, epoch: i16, transaction_version: i16) -> Option<i16> {
+        (transaction_version >= 2).then_some(match self {
+            CoordinatorsAbort::OneEpoch => epoch,
+            CoordinatorsAbort::TwoEpochs => epoch.saturating_add(1),
+        })
+    }
+
     /// Returns whether the coordinator keeps the bumped producer epoch in memory even if it could not write the abort
     /// to its log.
     pub(crate) fn raises_before_writing(self, transaction_version: i16) -> bool {
@@ -51,6 +61,9 @@ mod tests {
         let epochs = |rule: CoordinatorsAbort| [0, 1, 2].map(|version| rule.epoch(4, version));
         assert_eq!(epochs(CoordinatorsAbort::OneEpoch), [4, 4, 4]);
         assert_eq!(epochs(CoordinatorsAbort::TwoEpochs), [4, 4, 5]);
+        let retried = |rule: CoordinatorsAbort| [1, 2].map(|version| rule.retried_epoch(3, version));
+        assert_eq!(retried(CoordinatorsAbort::OneEpoch), [None, Some(3)]);
+        assert_eq!(retried(CoordinatorsAbort::TwoEpochs), [None, Some(4)]);
         let raises = |rule: CoordinatorsAbort| [1, 2].map(|version| rule.raises_before_writing(version));
         assert_eq!(raises(CoordinatorsAbort::OneEpoch), [true, false]);
         assert_eq!(raises(CoordinatorsAbort::TwoEpochs), [true, true]);

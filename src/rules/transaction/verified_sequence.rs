@@ -18,8 +18,9 @@ rule! {
 }
 
 impl VerifiedSequence {
-    /// Returns whether a partition leader accepts a transactional batch with sequence number `sequence` from a producer
-    /// for which it has no state. `has_own_epoch` is true if the producer uses `transaction.version` 2.
+    /// Returns whether a partition leader accepts a transactional batch with sequence number `sequence` as the first
+    /// of a transaction. `has_own_epoch` is true if the producer uses `transaction.version` 2, and the leader has no
+    /// state for it.
     pub fn accepts(self, sequence: i32, lowest_seen: i32, has_own_epoch: bool) -> bool {
         if self == VerifiedSequence::Zero && has_own_epoch { sequence == 0 } else { sequence <= lowest_seen }
     }
