@@ -1,9 +1,9 @@
-//! The iteration order of Kafka's hash maps. It determines the order of producers in a snapshot file, and of partitions
-//! in a transaction log record.
+//! The iteration order of Kafka's hash maps. It decides a tie between a group's assignors. It also determines the order
+//! of producers in a snapshot file, and of partitions in a transaction log record, so that the simulated files match
+//! Kafka's byte for byte.
 //!
-//! The order does not affect how the files are read. It is modelled so that the simulated files match Kafka's byte for
-//! byte. The order depends on whether the Kafka class is written in Java or Scala. For Scala it also depends on the
-//! release's default Scala version: 2.11 or 2.12 up to Kafka 2.5, and 2.13 after that.
+//! The order depends on whether the Kafka class is written in Java or Scala. For Scala it also depends on the release's
+//! default Scala version: 2.11 or 2.12 up to Kafka 2.5, and 2.13 after that.
 //!
 //! Left out:
 //! - In Kafka, a hash table that has grown stays large when entries are removed.
@@ -36,6 +36,11 @@ impl HashOrder {
     /// Returns which kind of hash map (Scala or Java) Kafka's class `TransactionLog` uses in this release.
     pub fn of_transactions(era: &Era) -> HashOrder {
         HashOrder::of(era, Release::new(4, 3, 0))
+    }
+
+    /// Returns which kind of hash map (Scala or Java) Kafka's group coordinator uses in this release.
+    pub(crate) fn of_groups(era: &Era) -> HashOrder {
+        HashOrder::of(era, Release::new(4, 0, 0))
     }
 
     fn of(era: &Era, in_java: Release) -> HashOrder {
@@ -99,13 +104,16 @@ impl HashOrder {
         for of in self.members(partitions, are_added) {
             groups.compute_if_absent(of.topic, Vec::new).push(of.partition);
         }
-        let topics = groups.keys().copied();
-        let topics = match self {
-            HashOrder::Scala212 => self.keys(topics),
-            HashOrder::Scala213 => in_trie(topics.collect(), 0),
-            HashOrder::Java => topics.collect(),
-        };
+        let topics = self.grouping_keys(groups.keys().copied().collect());
         topics.into_iter().filter_map(|topic| Some((topic, groups.remove(topic)?))).collect()
+    }
+
+    /// Returns distinct keys in the iteration order of the map that Scala's `groupBy` returns, or of a Java hash map.
+    pub(crate) fn grouping_keys<K: JavaHash + Copy>(self, keys: Vec<K>) -> Vec<K> {
+        match self {
+            HashOrder::Scala212 | HashOrder::Java => self.keys(keys.into_iter()),
+            HashOrder::Scala213 => in_trie(keys, 0),
+        }
     }
 }
 
@@ -122,19 +130,19 @@ fn swapped(hash: i32) -> u32 {
     (hash as u32).wrapping_mul(GOLDEN).swap_bytes().wrapping_mul(GOLDEN)
 }
 
-/// Returns the topics in the order in which an immutable Scala 2.13 map would iterate over them as keys. Such a map is
+/// Returns the keys in the order in which an immutable Scala 2.13 map would iterate over them. Such a map is
 /// a hash trie, in which five bits of the hash select the branch at each level. At each level, Scala visits the
 /// branches that hold one key before the branches that hold several.
-fn in_trie(topics: Vec<Topic>, shift: u32) -> Vec<Topic> {
+fn in_trie<K: JavaHash>(keys: Vec<K>, shift: u32) -> Vec<K> {
     if shift >= u32::BITS {
-        return topics;
+        return keys;
     }
-    let mut branches: [Vec<Topic>; 32] = Default::default();
-    for topic in topics {
-        let hash = topic.java_hash() as u32;
+    let mut branches: [Vec<K>; 32] = Default::default();
+    for key in keys {
+        let hash = key.java_hash() as u32;
         let hash = hash.wrapping_add(!(hash << 9));
         let hash = (hash ^ hash >> 14).wrapping_mul(17);
-        branches[((hash ^ hash >> 10) >> shift & 31) as usize].push(topic);
+        branches[((hash ^ hash >> 10) >> shift & 31) as usize].push(key);
     }
     let (alone, shared): (Vec<_>, Vec<_>) = branches.into_iter().partition(|branch| branch.len() < 2);
     alone
@@ -160,6 +168,13 @@ mod tests {
         ] {
             let order = HashOrder::of_snapshots(&Era::parse(release).expect("a release"));
             assert_eq!(order.keys::<i64>(put.into_iter()), written, "{release}");
+        }
+    }
+
+    #[test]
+    fn assignors_are_ordered_as_by_group_by_of_scala_2_13() {
+        for names in [["range", "sticky"], ["roundrobin", "range"], ["cooperative-sticky", "range"]] {
+            assert_eq!(HashOrder::Scala213.grouping_keys(vec![names[1], names[0]]), names);
         }
     }
 

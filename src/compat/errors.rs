@@ -20,6 +20,8 @@ impl ErrorCode {
     #[inline]
     pub(crate) fn closest(self) -> KafkaError {
         self.known().unwrap_or_else(|| match (self.is_retriable(), self.refreshes_metadata()) {
+            // Kafka itself makes this replacement for older versions of offset commits.
+            _ if self == ErrorCode::GROUP_ID_NOT_FOUND => KafkaError::IllegalGeneration,
             (_, true) => KafkaError::UnknownTopicOrPartition,
             (true, false) => KafkaError::RequestTimedOut,
             (false, false) => KafkaError::InvalidRequest,

@@ -67,9 +67,21 @@ impl GroupCoordinator {
         self.groups.get(name).ok_or(ErrorCode::GROUP_ID_NOT_FOUND)
     }
 
+    /// Returns whether a group is described and listed. An empty group that an offset commit has created is not,
+    /// until a write to its partition is committed.
+    fn is_visible(&self, group: &Group) -> bool {
+        let unwritten = self.unwritten.get(&self.partition_of(&group.name));
+        group.state != GroupState::Empty || unwritten.is_none_or(|names| !names.contains(&group.name))
+    }
+
+    /// Looks up a group for a request that only reads it.
+    fn find_visible(&self, name: &str) -> Result<&Group, ErrorCode> {
+        Some(self.find(name)?).filter(|group| self.is_visible(group)).ok_or(ErrorCode::GROUP_ID_NOT_FOUND)
+    }
+
     /// Handles DescribeGroups for one group.
     pub(crate) fn describe(&self, name: &str, version: i16) -> DescribeGroupsResponse {
-        let group = match self.find(name) {
+        let group = match self.find_visible(name) {
             Ok(group) => group,
             Err(error) if error == ErrorCode::GROUP_ID_NOT_FOUND => {
                 let error = (version >= REPORTS_UNKNOWN_GROUP).then_some(error);
@@ -78,13 +90,15 @@ impl GroupCoordinator {
             Err(error) => return DescribeGroupsResponse { error: Some(error), ..Default::default() },
         };
         let protocol = group.protocol.as_ref().filter(|_| group.state == GroupState::Stable);
+        let has_assignments =
+            self.era.rules.described_assignment.is_returned(group.state == GroupState::Stable);
         let described = |member: &Member| DescribedMember {
             member: member.id.clone(),
             instance: member.instance.clone(),
             client: member.client.clone(),
             host: CLIENT_HOST,
             subscription: protocol.map_or_else(Bytes::new, |protocol| member.subscription(protocol)),
-            assignment: protocol.map_or_else(Bytes::new, |_| member.assignment.clone()),
+            assignment: if has_assignments { member.assignment.clone() } else { Bytes::new() },
         };
         DescribeGroupsResponse {
             error: None,
@@ -102,7 +116,7 @@ impl GroupCoordinator {
         } else if name.is_empty() {
             Err(KafkaError::InvalidGroupId.into())
         } else {
-            self.find(name)
+            self.find_visible(name)
         };
         ConsumerGroupDescribeResponse::new(
             found.err().unwrap_or(ErrorCode::GROUP_ID_NOT_FOUND),
@@ -125,7 +139,7 @@ impl GroupCoordinator {
         let normalized =
             |state: &str| if ignores_case { state.to_ascii_lowercase() } else { state.to_owned() };
         let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect();
-        let groups = self.groups.values().map(|group| ListedGroup {
+        let groups = self.groups.iter().filter(|group| self.is_visible(group)).map(|group| ListedGroup {
             group: group.name.clone(),
             protocol_type: group.protocol_type.clone().unwrap_or_default(),
             state: group.state.name(&self.era),
@@ -247,7 +261,13 @@ impl GroupCoordinator {
         let is_rejected = matches!(stored, Err(NotEnoughReplicas | MessageTooLarge | RecordListTooLarge));
         if is_rejected && self.coordinates(self.partition_of(name)) {
             let before = &*deletion.before;
-            let group = self.groups.entry(name.clone()).or_insert_with(|| before.clone());
+            if !self.groups.contains(name) {
+                self.groups.insert(before.clone());
+            }
+            for producer_id in before.pending_txn_offsets.keys() {
+                self.track_transaction(name, *producer_id);
+            }
+            let group = self.groups.get_mut(name).expect("the group was restored above");
             group.pending_commits.extend(before.pending_commits.clone());
             group.pending_txn_offsets.extend(before.pending_txn_offsets.clone());
             for (partition, record) in &before.offsets {

@@ -3,16 +3,18 @@
 //! - Heartbeat and LeaveGroup get UNKNOWN_MEMBER_ID if the group or the member is unknown.
 //! - A Heartbeat from an old generation gets ILLEGAL_GENERATION. A valid Heartbeat gets REBALANCE_IN_PROGRESS while the
 //!   group is in the state `PreparingRebalance`.
-//! - A valid LeaveGroup removes the member, and the group rebalances.
+//! - A valid LeaveGroup removes the member, and the group rebalances (rule `leave-rebalance`).
 //!
-//! A fenced static member (KIP-345) gets FENCED_INSTANCE_ID before any other check.
+//! A fenced static member (KIP-345) gets FENCED_INSTANCE_ID before any other check. A `group.instance.id` that no
+//! member has may fail the request too (rule `unknown-instance`).
 
 use super::admin::Deletion;
 use super::join::{NEW_MEMBER_JOIN_TIMEOUT, StaticRejoin};
 use super::metadata::{Group, GroupState, Member};
+use super::offsets::Commit;
 use super::rebalance::Reason;
-use super::records::{Key, OffsetAndMetadata};
-use super::transactions::TxnCommit;
+use super::records::Key;
+use super::table::GroupTable;
 use super::{Name, OFFSETS_TOPIC, partition_for, sync};
 use crate::config::BrokerConfig;
 use crate::coordinator::{LoadState, OwnedPartitions, WriteQueue, is_valid_id};
@@ -28,7 +30,7 @@ use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
 use crate::time::Time;
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use crate::coordinator::{Requester, Store};
@@ -45,16 +47,11 @@ pub(super) enum OnAppend {
     /// When the append completes, the coordinator responds to a static member that rejoined with a new member id. If
     /// the append failed, the coordinator restores the old member id.
     StaticRejoin(StaticRejoin),
-    /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit. The field
-    /// `refused` lists the partitions of the request that were rejected, each with its error.
-    Commit {
-        requester: Requester,
-        offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
-        refused: Vec<(TopicPartition, KafkaError)>,
-    },
+    /// When the append completes, the coordinator applies the committed offsets and responds to OffsetCommit.
+    Commit(Commit),
     /// When the append completes, the coordinator marks the offsets of a TxnOffsetCommit as written, and responds to
     /// the request.
-    TxnCommit(TxnCommit),
+    TxnCommit { producer_id: i64, commit: Commit },
     /// When the append of the tombstones completes, the coordinator responds to DeleteGroups or OffsetDelete.
     Delete(Deletion),
 }
@@ -76,7 +73,13 @@ pub struct GroupCoordinator {
     /// The time of the next check for expired offsets and groups, if the coordinator has any groups.
     pub(super) next_cleanup_at: Option<Time>,
     pub(super) owned: OwnedPartitions<()>,
-    pub(super) groups: BTreeMap<Name, Group>,
+    pub(super) groups: GroupTable,
+    /// The groups to which a producer's open transaction has committed offsets, by partition of `__consumer_offsets`
+    /// and producer id (`openGroupsForProducer`). The offsets may have been deleted since.
+    pub(super) in_transactions: BTreeMap<(i32, i64), BTreeSet<Name>>,
+    /// The groups that an offset commit has created since the last write to their partition of
+    /// `__consumer_offsets`, by partition. From Kafka 4.0 on, describing and listing read the state as of that write.
+    pub(super) unwritten: BTreeMap<i32, BTreeSet<Name>>,
     pub(super) writes: WriteQueue<(Name, OnAppend)>,
 }
 
@@ -161,7 +164,9 @@ impl GroupCoordinator {
             config: Arc::clone(config),
             era: Arc::clone(era),
             owned: OwnedPartitions::new(),
-            groups: BTreeMap::new(),
+            groups: GroupTable::default(),
+            in_transactions: BTreeMap::new(),
+            unwritten: BTreeMap::new(),
             writes: WriteQueue::new(),
         }
     }
@@ -173,7 +178,7 @@ impl GroupCoordinator {
 
     /// Returns the groups that this coordinator owns, sorted by group id.
     pub fn groups(&self) -> impl Iterator<Item = &Group> {
-        self.groups.values()
+        self.groups.iter()
     }
 
     /// Returns the partition of [`OFFSETS_TOPIC`] that a group maps to.
@@ -242,7 +247,9 @@ impl GroupCoordinator {
 
     /// Creates an empty group with this id, unless the group exists.
     pub(super) fn get_or_add(&mut self, name: &Name, env: &Env<'_>) {
-        self.groups.entry(name.clone()).or_insert_with(|| Group::new(name.clone(), env.wall));
+        if !self.groups.contains(name) {
+            self.groups.insert(Group::new(name.clone(), env.wall));
+        }
         self.schedule_cleanup(env.now);
     }
 
@@ -282,6 +289,12 @@ impl GroupCoordinator {
             };
             members.push(LeftMember { member: leaving.member, instance: leaving.instance, error });
         }
+        if members.iter().any(|left| left.error.is_none())
+            && let Some((group, mut context)) = self.group_with_context(&request.group, env)
+            && context.era.rules.leave_rebalance.is_per_request()
+        {
+            group.rebalance_without(Reason::Left, &mut context);
+        }
         let response = LeaveGroupResponse { error: None, members };
         env.reply(requester.to, response.for_version(requester.version).into());
     }
@@ -289,14 +302,17 @@ impl GroupCoordinator {
     /// Handles the result of an append to `__consumer_offsets`: the base offset of the batch, or an error.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
         let Some((name, on_append)) = self.writes.complete(ticket) else { return };
-        if let OnAppend::TxnCommit(commit) = on_append {
-            return self.on_txn_commit_stored(&name, commit, stored, env);
+        if stored.is_ok() && !self.unwritten.is_empty() {
+            self.unwritten.remove(&self.partition_of(&name));
+        }
+        if let OnAppend::TxnCommit { producer_id, commit } = on_append {
+            return self.on_txn_commit_stored(&name, producer_id, commit, stored, env);
         }
         if let OnAppend::Delete(deletion) = on_append {
             return self.on_deletion_stored(&name, deletion, stored, env);
         }
-        if let OnAppend::Commit { requester, offsets, refused } = on_append {
-            return self.on_offsets_stored(&name, requester, offsets, refused, stored, env);
+        if let OnAppend::Commit(commit) = on_append {
+            return self.on_offsets_stored(&name, commit, stored, env);
         }
         // Do nothing if this coordinator no longer has the group. Another broker may have become the group's
         // coordinator while the append was pending.
@@ -312,21 +328,19 @@ impl GroupCoordinator {
                     &mut context,
                 );
             }
-            OnAppend::Nothing | OnAppend::Commit { .. } | OnAppend::TxnCommit(_) | OnAppend::Delete(_) => {}
+            OnAppend::Nothing | OnAppend::Commit(_) | OnAppend::TxnCommit { .. } | OnAppend::Delete(_) => {}
         }
     }
 
     /// Returns the time at which the next timer of the coordinator or of a group fires.
     pub fn deadline(&self) -> Option<Time> {
         let own = self.load_at.into_iter().chain(self.next_cleanup_at);
-        self.groups.values().filter_map(Group::deadline).chain(own).min()
+        own.chain(self.groups.deadline()).min()
     }
 
     /// Runs the timers that are due: those of each group, and the check for expired offsets.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
-        let due = |group: &&Group| group.deadline().is_some_and(|deadline| deadline <= env.now);
-        let names: Vec<Name> = self.groups.values().filter(due).map(|group| group.name.clone()).collect();
-        for name in names {
+        for name in self.groups.due(env.now) {
             if let Some((group, mut context)) = self.group_with_context(&name, env) {
                 group.on_wake(&mut context);
             }
@@ -336,16 +350,29 @@ impl GroupCoordinator {
 }
 
 impl Group {
+    /// Checks that a request is from a current member of the group (`validateMember`).
+    pub(super) fn validate_member(
+        &self,
+        id: &str,
+        instance: Option<&Name>,
+        context: &mut GroupContext<'_, '_>,
+    ) -> Result<(), KafkaError> {
+        if self.is_fenced(id, instance) {
+            return Err(KafkaError::FencedInstanceId);
+        }
+        let is_unknown = !self.has(id)
+            || instance.is_some()
+                && self.static_member(instance).is_none()
+                && context.env.decide(context.era.rules.unknown_instance, |rule| rule.is_refused());
+        if is_unknown { Err(KafkaError::UnknownMemberId) } else { Ok(()) }
+    }
+
     fn heartbeat(
         &mut self,
         request: &HeartbeatRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
-        if self.is_fenced(&request.member, request.instance.as_ref()) {
-            return Err(KafkaError::FencedInstanceId);
-        } else if !self.has(&request.member) || self.state == GroupState::Empty {
-            return Err(KafkaError::UnknownMemberId);
-        }
+        self.validate_member(&request.member, request.instance.as_ref(), context)?;
         let syncing = self.state == GroupState::CompletingRebalance;
         let is_old = request.generation != self.generation;
         if is_old && context.era.rules.heartbeat_generation.is_checked(syncing) {
@@ -374,18 +401,21 @@ impl Group {
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
         let LeavingMember { member, instance, .. } = leaving;
-        if !member.is_empty() && self.is_fenced(member, instance.as_ref()) {
-            return Err(KafkaError::FencedInstanceId);
-        }
+        let rebalances_now = !context.era.rules.leave_rebalance.is_per_request();
         if self.pending.remove(member).is_some() {
-            self.try_complete_join(context);
+            if rebalances_now {
+                self.try_complete_join(context);
+            }
             return Ok(());
         }
-        let id = self.static_member(instance.as_ref()).unwrap_or_else(|| member.clone());
-        if !self.has(&id) {
-            return Err(KafkaError::UnknownMemberId);
-        }
+        // An operator removes a static member by its `group.instance.id` alone.
+        let by_instance = self.static_member(instance.as_ref()).filter(|_| member.is_empty());
+        let id = by_instance.unwrap_or_else(|| member.clone());
+        self.validate_member(&id, instance.as_ref(), context)?;
         self.remove_member(&id, Reason::Left, context);
+        if rebalances_now {
+            self.rebalance_without(Reason::Left, context);
+        }
         Ok(())
     }
 
@@ -448,6 +478,7 @@ impl Group {
             member.expires_at = None;
             if !member.is_waiting() {
                 self.remove_member(&id, Reason::Silent, context);
+                self.rebalance_without(Reason::Silent, context);
             }
         }
     }

@@ -4,7 +4,8 @@
 //!    broker. Offsets expire by the rule `offset-expiry`. An offset with a pending commit does not expire.
 //! 2. The same check removes each group that has neither members nor offsets.
 //! 3. The offsets of a topic are removed when the controller reports that the topic is deleted. The topic's pending
-//!    offsets are removed too, including those of open transactions (rule `deleted-offsets`).
+//!    offsets are removed too, including those of open transactions (rule `deleted-offsets`). Some releases then
+//!    also remove the unused groups (rule `unused-group`).
 //!
 //! Each removal is written as a tombstone, and the coordinator does not wait for the append. If a tombstone is lost,
 //! the record is loaded again later, and the next check writes the tombstone again.
@@ -84,7 +85,7 @@ impl GroupCoordinator {
     /// Removes the committed and pending offsets of deleted partitions from all groups.
     pub fn on_deleted_partitions(&mut self, deleted: &[TopicPartition], env: &mut Env<'_>) {
         let has_pending = |group: &Group| deleted.iter().any(|partition| group.is_pending(*partition));
-        let has_tombstones = self.groups.values().any(has_pending)
+        let has_tombstones = self.groups.iter().any(has_pending)
             && env.decide(self.era.rules.deleted_offsets, DeletedOffsets::has_tombstones);
         self.remove_offsets(OffsetsRemoval::TopicDeleted, env, |group| {
             let needs_tombstone = |partition: &TopicPartition| {
@@ -102,7 +103,9 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
         what: impl Fn(&mut Group) -> Vec<TopicPartition>,
     ) {
-        let names: Vec<Name> = self.groups.keys().cloned().collect();
+        let names: Vec<Name> = self.groups.names().cloned().collect();
+        let removes_unused =
+            cause == OffsetsRemoval::Expired || self.era.rules.unused_group.is_removed_with_topic();
         for name in names {
             let Some((group, mut context)) = self.group_with_context(&name, env) else { continue };
             let gone = what(group);
@@ -110,7 +113,7 @@ impl GroupCoordinator {
                 group.offsets.remove(partition);
                 group.changes.count(*partition);
             }
-            let is_dead = group.is_unused();
+            let is_dead = removes_unused && group.is_unused();
             let offset =
                 |partition: &TopicPartition| Key::Offset { group: name.clone(), partition: *partition };
             let mut keys: Vec<Key> = gone.iter().map(offset).collect();

@@ -14,10 +14,11 @@
 
 use super::Name;
 use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
-use super::metadata::{Group, GroupState, Member};
+use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::rebalance::Reason;
-use crate::coordinator::fits_string_field;
+use crate::coordinator::{fits_string_field, is_valid_id};
 use crate::error::KafkaError;
+use crate::hash_order::HashOrder;
 use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse, SKIPS_ASSIGNMENT};
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::{Entropy, Env, Purpose};
@@ -54,8 +55,9 @@ impl GroupCoordinator {
         let refused = |member: &Name, error| {
             JoinGroupResponse::refused(member.clone(), error).for_version(requester.version)
         };
-        if let Err(error) = self.accept_join(&request) {
-            return env.reply(requester.to, refused(&request.member, error).into());
+        if let Some((error, names_member)) = self.join_error(&request) {
+            let member = if names_member { request.member } else { no_member() };
+            return env.reply(requester.to, refused(&member, error).into());
         }
         let name = request.group.clone();
         let is_new = request.member.is_empty();
@@ -71,27 +73,31 @@ impl GroupCoordinator {
             group.join_known(requester, &request, &mut context)
         };
         if let Err(error) = joined {
-            context.env.reply(requester.to, refused(&request.member, error).into());
+            // Kafka's response to an unexpected exception has no member id.
+            let member = if error == KafkaError::UnknownServerError { no_member() } else { request.member };
+            context.env.reply(requester.to, refused(&member, error).into());
         }
         group.try_complete_join(&mut context);
     }
 
-    fn accept_join(&self, request: &JoinGroupRequest) -> Result<(), KafkaError> {
-        self.check_status(&request.group)?;
+    /// Returns the error with which a request is rejected before it reaches its group, and whether the response has the
+    /// request's member id.
+    fn join_error(&self, request: &JoinGroupRequest) -> Option<(KafkaError, bool)> {
+        if !is_valid_id(&request.group) {
+            return Some((KafkaError::InvalidGroupId, true));
+        }
+        let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;
+        let of_timeout =
+            (!allowed.contains(&request.session_timeout)).then_some(KafkaError::InvalidSessionTimeout);
         let prefix = request.instance.as_ref().unwrap_or(&request.client);
         let protocols = request.protocols.iter().map(|(name, _)| name);
         let mut names = [&request.client, &request.protocol_type].into_iter().chain(protocols);
-        if prefix.len() + MEMBER_ID_SUFFIX > i16::MAX as usize || !names.all(|name| fits_string_field(name)) {
-            // The member id or another name is too long for a string field. Kafka throws an exception when it
-            // serializes such a member's metadata, so the client gets UNKNOWN_SERVER_ERROR.
-            return Err(KafkaError::UnknownServerError);
-        }
-        let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;
-        if allowed.contains(&request.session_timeout) {
-            Ok(())
-        } else {
-            Err(KafkaError::InvalidSessionTimeout)
-        }
+        // If the member id or another name is too long for a string field, Kafka throws an exception when it serializes
+        // the member's metadata.
+        let fits =
+            prefix.len() + MEMBER_ID_SUFFIX <= i16::MAX as usize && names.all(|name| fits_string_field(name));
+        let error = self.era.rules.join_checks.error(self.check_status(&request.group).err(), of_timeout);
+        error.or((!fits).then_some((KafkaError::UnknownServerError, false)))
     }
 }
 
@@ -209,8 +215,9 @@ impl Group {
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
     ) {
-        if self.state == GroupState::PreparingRebalance && self.generation == 0 {
-            self.new_member_added = true;
+        if matches!(self.join, Some(DelayedJoin::Initial { .. })) {
+            let rule = context.era.rules.initial_delay;
+            self.new_member_added = context.env.decide(rule, |rule| rule.is_extended(self.generation));
         }
         let member = Member {
             id: id.clone(),
@@ -249,9 +256,9 @@ impl Group {
         let phase = match self.state {
             GroupState::PreparingRebalance => Phase::Joining,
             GroupState::CompletingRebalance => Phase::Syncing,
-            GroupState::Stable => {
-                Phase::Stable { same_protocol: self.protocol == Some(self.select_protocol()) }
-            }
+            GroupState::Stable => Phase::Stable {
+                same_protocol: self.protocol == Some(self.vote(HashOrder::of_groups(context.era))),
+            },
             GroupState::Empty => unreachable!("a group with a static member is not empty"),
         };
         match context.era.rules.static_rejoin.decide(phase) {

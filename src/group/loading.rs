@@ -38,7 +38,7 @@ use crate::messages::schema::Malformed;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
-use crate::time::Time;
+use crate::time::{Time, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -113,9 +113,24 @@ impl Loaded {
         Ok(())
     }
 
-    fn offsets_of(&self, group: &Name) -> BTreeMap<TopicPartition, CommittedRecord> {
-        let of_group = self.offsets.iter().filter(|((name, _), _)| name == group);
-        of_group.map(|((_, partition), committed)| (*partition, committed.clone())).collect()
+    /// Returns the groups that have a metadata record, committed offsets or pending offsets.
+    fn to_groups(&self, era: &Era, now: Timestamp) -> BTreeMap<Name, Group> {
+        let of_record = |(name, value): (&Name, &GroupMetadataValue)| {
+            (name.clone(), Group::from_record(name.clone(), value.clone(), era, now))
+        };
+        let mut groups: BTreeMap<Name, Group> = self.groups.iter().map(of_record).collect();
+        let pending = self.pending.iter().map(|(producer_id, offsets)| (Some(*producer_id), offsets));
+        for (producer_id, offsets) in pending.chain([(None, &self.offsets)]) {
+            for ((name, partition), record) in offsets {
+                let group = groups.entry(name.clone()).or_insert_with(|| Group::new(name.clone(), now));
+                let into = match producer_id {
+                    Some(producer_id) => group.pending_txn_offsets.entry(producer_id).or_default(),
+                    None => &mut group.offsets,
+                };
+                into.insert(*partition, record.clone());
+            }
+        }
+        groups
     }
 }
 
@@ -170,7 +185,7 @@ impl GroupCoordinator {
         let (reading, summary) = load.finish(end, env.now);
         self.on_loaded(partition.partition, &reading, env);
         let Some(LoadSummary { bytes, records, took }) = summary else { return };
-        for name in self.groups.keys().filter(|name| self.partition_of(name) == partition.partition) {
+        for name in self.groups.names().filter(|name| self.partition_of(name) == partition.partition) {
             env.note(|| {
                 Note::Group(name.clone(), GroupNote::OffsetsPartitionRead { partition, bytes, records, took })
             });
@@ -200,28 +215,14 @@ impl GroupCoordinator {
 
     /// Adds the loaded groups to the coordinator's cache. Groups that are already in the cache are skipped.
     fn add_loaded_groups(&mut self, loaded: &Loaded, env: &mut Env<'_>) -> Result<(), Malformed> {
-        let mut groups: BTreeMap<Name, Group> = BTreeMap::new();
-        for (name, value) in &loaded.groups {
-            let group = Group::from_record(name.clone(), value.clone(), &self.era, env.wall);
-            groups.insert(name.clone(), group);
-        }
-        for (name, _) in loaded.offsets.keys().chain(loaded.pending.values().flat_map(BTreeMap::keys)) {
-            groups.entry(name.clone()).or_insert_with(|| Group::new(name.clone(), env.wall));
-        }
-        for (name, mut group) in groups {
-            if self.groups.contains_key(&name) {
+        for (name, group) in loaded.to_groups(&self.era, env.wall) {
+            if self.groups.contains(&name) {
                 continue;
             }
-            group.offsets = loaded.offsets_of(&name);
-            for (producer_id, pending) in &loaded.pending {
-                let of_group = pending.iter().filter(|((group, _), _)| *group == name);
-                let of_group: BTreeMap<_, _> =
-                    of_group.map(|((_, partition), record)| (*partition, record.clone())).collect();
-                if !of_group.is_empty() {
-                    group.pending_txn_offsets.insert(*producer_id, of_group);
-                }
+            for producer_id in group.pending_txn_offsets.keys() {
+                self.track_transaction(&name, *producer_id);
             }
-            self.groups.insert(name.clone(), group);
+            self.groups.insert(group);
             self.schedule_cleanup(env.now);
             let Some((group, mut context)) = self.group_with_context(&name, env) else { continue };
             let members: Vec<Name> = group.members.iter().map(|member| member.id.clone()).collect();
@@ -231,8 +232,8 @@ impl GroupCoordinator {
         }
         // Stop loading the partition if the log says that a group was deleted (a tombstone, and no offsets) but the
         // coordinator still has that group in its cache. Kafka throws an exception in this case.
-        let has_offsets = |name: &Name| loaded.offsets.keys().any(|(group, _)| group == name);
-        let is_wrong = |name: &Name| self.groups.contains_key(name) && !has_offsets(name);
+        let with_offsets: BTreeSet<&Name> = loaded.offsets.keys().map(|(group, _)| group).collect();
+        let is_wrong = |name: &Name| self.groups.contains(name) && !with_offsets.contains(name);
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
     }
 
@@ -242,9 +243,11 @@ impl GroupCoordinator {
             return;
         }
         self.schedule_next_load(env.now);
+        self.unwritten.remove(&partition);
+        self.in_transactions.retain(|(of, _), _| *of != partition);
         let partitions = self.partitions;
         let of_partition = |name: &&Name| partition_for(name, partitions) == partition;
-        let names: Vec<Name> = self.groups.keys().filter(of_partition).cloned().collect();
+        let names: Vec<Name> = self.groups.names().filter(of_partition).cloned().collect();
         for name in names {
             if let Some((group, mut context)) = self.group_with_context(&name, env) {
                 group.unload(&mut context);

@@ -6,10 +6,12 @@ use super::coordinator::Requester;
 use super::records::{GroupMetadataValue, MemberMetadataValue, OffsetAndMetadata};
 use crate::consumer::protocol;
 use crate::era::{Era, Release};
+use crate::hash_order::HashOrder;
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::messages::join_group::JoinedMember;
 use crate::time::{Micros, Time, Timestamp};
 use bytes::Bytes;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The host address of every group member, in Java's notation. Simulated nodes have no IP addresses.
@@ -96,8 +98,8 @@ pub enum DelayedJoin {
         at: Time,
     },
     /// The coordinator waits for `group.initial.rebalance.delay.ms` because the group was empty (`InitialDelayedJoin`,
-    /// KIP-134). The delay lets consumers that start together join the same generation. If the group is still at
-    /// generation 0, a new member that joins during the delay extends it.
+    /// KIP-134). The delay lets consumers that start together join the same generation. A new member that joins
+    /// during the delay may extend it (rule `initial-delay`).
     Initial {
         /// The time at which the current initial rebalance delay ends.
         at: Time,
@@ -334,28 +336,35 @@ impl Group {
             && protocols.iter().any(|(name, _)| known_to_all(name))
     }
 
-    /// Selects the assignor of the next generation. Each member votes for its preferred assignor among those that all
-    /// members support. In a tie, the simulator takes the first name in sort order. Kafka takes the first name in hash
-    /// map order.
+    /// Selects the assignor of the next generation, as the newest release does. Each member votes for its preferred
+    /// assignor among those that all members support.
     pub fn select_protocol(&self) -> Name {
-        let known_to_all = |name: &str| self.members.iter().all(|member| supports_protocol(member, name));
-        let mut votes: BTreeMap<&Name, usize> = BTreeMap::new();
+        self.vote(HashOrder::Java)
+    }
+
+    /// Selects the assignor of the next generation. Kafka counts the votes in a hash map, so in a tie the first name in
+    /// that map's `order` wins.
+    pub(super) fn vote(&self, order: HashOrder) -> Name {
+        let known_to_all = |name: &&str| self.members.iter().all(|member| supports_protocol(member, name));
+        let (mut votes, mut names) = (BTreeMap::<&str, usize>::new(), Vec::new());
         for member in &self.members {
-            let vote = member.protocols.iter().map(|(name, _)| name).find(|name| known_to_all(name));
-            *votes
-                .entry(vote.expect("a member is admitted only if it shares an assignor with the group"))
-                .or_default() += 1;
+            let vote = member.protocols.iter().map(|(name, _)| &**name).find(known_to_all);
+            let vote = vote.expect("a member is admitted only if it shares an assignor with the group");
+            let count = votes.entry(vote).or_default();
+            *count += 1;
+            if *count == 1 {
+                names.push(vote);
+            }
         }
-        let most = votes.values().max().copied();
-        let chosen = votes.into_iter().find(|(_, count)| Some(*count) == most);
-        chosen.expect("an assignor is selected only for a group with members").0.clone()
+        let chosen = order.grouping_keys(names).into_iter().min_by_key(|name| Reverse(votes[name]));
+        chosen.expect("an assignor is selected only for a group with members").into()
     }
 
     /// Starts the next generation. The group goes to CompletingRebalance, or to Empty if it has no members.
     ///
     /// # Panics
     /// If the group is not in PreparingRebalance, or has members but none of them is the leader.
-    pub fn next_generation(&mut self, _era: &Era, now: Timestamp) {
+    pub fn next_generation(&mut self, era: &Era, now: Timestamp) {
         let leads = self.leader.as_ref().is_some_and(|leader| self.has(leader));
         assert!(
             leads || self.members.is_empty(),
@@ -363,7 +372,7 @@ impl Group {
             self.name
         );
         self.generation += 1;
-        self.protocol = (!self.members.is_empty()).then(|| self.select_protocol());
+        self.protocol = (!self.members.is_empty()).then(|| self.vote(HashOrder::of_groups(era)));
         self.subscribed = self.subscribed_topics();
         match self.members.is_empty() {
             true => self.transition(GroupState::Empty, now),
@@ -443,7 +452,8 @@ impl Group {
         }
         let Some(appended_at) = appended_at else { return };
         let known = self.offsets.get(&partition);
-        if known.is_none_or(|known| known.appended_at < appended_at) {
+        // If one request has several offsets for a partition, the last one takes effect.
+        if known.is_none_or(|known| known.appended_at <= appended_at) {
             self.offsets.insert(partition, CommittedRecord { appended_at, committed: committed.clone() });
             self.changes.count(partition);
         }

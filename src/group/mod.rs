@@ -27,6 +27,7 @@
 //! |------------------|---------------------------------------------------------------------------|
 //! | [`metadata`]     | the state of a group and its members (`GroupMetadata`, `MemberMetadata`)  |
 //! | [`coordinator`]  | the coordinator; Heartbeat, LeaveGroup, timers                            |
+//! | `table`          | the groups of a coordinator, and the index of their timers                |
 //! | [`join`]         | JoinGroup                                                                 |
 //! | [`sync`]         | SyncGroup, and the responses after the assignment is committed            |
 //! | [`rebalance`]    | the transition from one generation to the next                            |
@@ -52,6 +53,7 @@ pub mod offsets;
 pub mod rebalance;
 pub mod records;
 pub mod sync;
+mod table;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod transactions;

@@ -3,7 +3,7 @@
 //! | group state         | request's generation | member  | result of a commit                                      |
 //! |---------------------|----------------------|---------|---------------------------------------------------------|
 //! | no such group       | -1                   |         | accepted: a standalone consumer only stores its offsets |
-//! | no such group       | any other            |         | ILLEGAL_GENERATION                                      |
+//! | no such group       | any other            |         | an error (rule `unknown-group`)                         |
 //! | Empty               | -1                   |         | accepted                                                |
 //! | any                 | any                  | unknown | UNKNOWN_MEMBER_ID                                       |
 //! | any                 | not the current one  | known   | ILLEGAL_GENERATION                                      |
@@ -21,17 +21,55 @@ use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use crate::coordinator::fits_string_field;
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, TopicPartition};
-use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse};
+use crate::messages::Response;
+use crate::messages::error_codes::ErrorCodes;
+use crate::messages::offset_commit::{
+    OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse, REPORTS_UNKNOWN_GROUP,
+};
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
 use crate::time::{Micros, Timestamp};
+use bytes::Bytes;
 
 /// Whether each offset commit record has its own expiration timestamp (removed by KIP-211).
 const HAS_EXPIRE_TIMESTAMP: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 1, 0), false)];
+
+/// An OffsetCommit or TxnOffsetCommit request that the coordinator has validated.
+#[derive(Clone, Debug)]
+pub(super) struct Commit {
+    requester: Requester,
+    /// The accepted offsets, which are appended to the log.
+    pub offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
+    /// The entries of the request, each with its error if it was rejected. Those of one partition are in request order.
+    entries: Vec<(TopicPartition, Option<ErrorCode>)>,
+}
+
+impl Commit {
+    /// Returns the records of the accepted offsets.
+    pub fn records(&self, group: &Name, era: &Era) -> Vec<(Bytes, Option<Bytes>)> {
+        let key = |partition| Key::Offset { group: group.clone(), partition }.write();
+        self.offsets.iter().map(|(partition, offset)| (key(*partition), Some(offset.write(era)))).collect()
+    }
+
+    /// Sends the response, which `response` builds from the error of each entry. The accepted offsets get `of_append`.
+    pub fn respond<R: Into<Response>>(
+        self,
+        of_append: Option<KafkaError>,
+        response: impl FnOnce(Vec<(TopicPartition, Option<KafkaError>)>) -> R,
+        env: &mut Env<'_>,
+    ) {
+        let mut codes = ErrorCodes::NONE;
+        let errors = self.entries.into_iter().map(|(partition, error)| {
+            (partition, error.map(|code| codes.store(partition, code)).or(of_append))
+        });
+        let response = response(errors.collect());
+        env.reply(self.requester.to, Response::with_codes(response, codes));
+    }
+}
 
 impl GroupCoordinator {
     /// Handles OffsetCommit. Nonexistent partitions must already have been moved from `request` to `unknown`. The
@@ -43,47 +81,54 @@ impl GroupCoordinator {
         unknown: Vec<(TopicPartition, KafkaError)>,
         env: &mut Env<'_>,
     ) {
-        if request.partitions.is_empty() {
-            // If the OffsetCommit request has no partitions to commit, respond without validating the group or the
-            // member.
-            return send_commit_response(requester, &[], None, unknown, env);
+        // Kafka validates neither the group nor the member of a request without existing partitions.
+        let accepted =
+            if request.partitions.is_empty() { Ok(()) } else { self.accept_commit(requester, &request, env) };
+        let times = (env.wall, request.retention);
+        let commit = self.validate_offsets(requester, request.partitions, unknown, accepted, times);
+        if commit.offsets.is_empty() {
+            return commit.respond(None, |partitions| OffsetCommitResponse { partitions }, env);
         }
-        let mut refused = unknown;
-        let accepted = self.accept_commit(&request, env);
-        let mut offsets = Vec::with_capacity(request.partitions.len());
-        for committed in request.partitions {
-            let partition = committed.partition;
-            match accepted {
-                Err(error) => refused.push((partition, error)),
-                Ok(()) if self.is_metadata_too_large(&committed) => {
-                    refused.push((partition, KafkaError::OffsetMetadataTooLarge));
-                }
-                Ok(()) => offsets
-                    .push((partition, self.to_offset_and_metadata(committed, request.retention, env.wall))),
-            }
-        }
-        if offsets.is_empty() {
-            return send_commit_response(requester, &[], None, refused, env);
-        }
-        let key = |partition| Key::Offset { group: request.group.clone(), partition }.write();
-        let value = |committed: &OffsetAndMetadata| Some(committed.write(&self.era));
-        let records =
-            offsets.iter().map(|(partition, committed)| (key(*partition), value(committed))).collect();
         let (group, mut context) = self
             .group_with_context(&request.group, env)
             .expect("`accept_commit` has found or created the group");
-        group.pending_commits.extend(offsets.iter().cloned());
-        context.store(&group.name, records, OnAppend::Commit { requester, offsets, refused });
+        group.pending_commits.extend(commit.offsets.iter().cloned());
+        context.store(&group.name, commit.records(&group.name, context.era), OnAppend::Commit(commit));
+    }
+
+    /// Validates each offset of a commit. `accepted` is the result of validating the group and the member, and
+    /// `unknown` lists the nonexistent partitions. The offsets are committed at `now`, and kept for `retention`.
+    pub(super) fn validate_offsets(
+        &self,
+        requester: Requester,
+        partitions: Vec<OffsetCommitPartition>,
+        unknown: Vec<(TopicPartition, KafkaError)>,
+        accepted: Result<(), ErrorCode>,
+        (now, retention): (Timestamp, Option<Micros>),
+    ) -> Commit {
+        let mut offsets = Vec::with_capacity(partitions.len());
+        let mut entries = Vec::with_capacity(partitions.len());
+        for committed in partitions {
+            let too_large =
+                || self.is_metadata_too_large(&committed).then_some(ErrorCode::OFFSET_METADATA_TOO_LARGE);
+            let (partition, error) = (committed.partition, accepted.err().or_else(too_large));
+            entries.push((partition, error));
+            if error.is_none() {
+                offsets.push((partition, self.to_offset_and_metadata(committed, retention, now)));
+            }
+        }
+        entries.extend(unknown.into_iter().map(|(partition, error)| (partition, Some(error.into()))));
+        Commit { requester, offsets, entries }
     }
 
     /// Whether the metadata string of an offset commit is too long. It must fit within `offset.metadata.max.bytes` and
     /// within the string field of the commit record.
-    pub(super) fn is_metadata_too_large(&self, committed: &OffsetCommitPartition) -> bool {
+    fn is_metadata_too_large(&self, committed: &OffsetCommitPartition) -> bool {
         let limit = self.config.offset_metadata_max_bytes as usize;
         committed.metadata.encode_utf16().count() > limit || !fits_string_field(&committed.metadata)
     }
 
-    pub(super) fn to_offset_and_metadata(
+    fn to_offset_and_metadata(
         &self,
         partition: OffsetCommitPartition,
         retention: Option<Micros>,
@@ -102,67 +147,77 @@ impl GroupCoordinator {
 
     /// Validates the group and the member of an offset commit. If the group does not exist and the commit comes from a
     /// simple consumer (one without group membership), creates an empty group.
-    fn accept_commit(&mut self, request: &OffsetCommitRequest, env: &mut Env<'_>) -> Result<(), KafkaError> {
+    fn accept_commit(
+        &mut self,
+        requester: Requester,
+        request: &OffsetCommitRequest,
+        env: &mut Env<'_>,
+    ) -> Result<(), ErrorCode> {
         // OffsetCommit accepts an empty group id, for compatibility with old clients.
         if !fits_string_field(&request.group) {
-            return Err(KafkaError::InvalidGroupId);
+            return Err(ErrorCode::INVALID_GROUP_ID);
         }
         self.check_ownership(&request.group, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
-        if !self.groups.contains_key(&request.group) {
+        if !self.groups.contains(&request.group) {
             if request.generation >= 0 {
-                return Err(KafkaError::IllegalGeneration);
+                let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
+                return Err(env.decide(self.era.rules.unknown_group, |rule| rule.error(knows_not_found)));
             }
-            self.get_or_add(&request.group, env);
+            self.add_for_commit(&request.group, env);
         }
-        let Some((group, context)) = self.group_with_context(&request.group, env) else {
-            return Err(KafkaError::UnknownServerError);
-        };
-        if group.is_fenced(&request.member, request.instance.as_ref()) {
-            return Err(KafkaError::FencedInstanceId);
-        } else if request.generation < 0 && group.state == GroupState::Empty {
+        let (group, mut context) =
+            self.group_with_context(&request.group, env).expect("the group was found or created above");
+        if request.generation < 0 && group.state == GroupState::Empty {
             let names_member = !request.member.is_empty() || request.instance.is_some();
             return match context.era.rules.simple_commit.is_taken(names_member) {
                 true => Ok(()),
-                false => Err(KafkaError::UnknownMemberId),
+                false => Err(ErrorCode::UNKNOWN_MEMBER_ID),
             };
         }
-        let not_a_member = match group.has(&request.member) {
-            false => Some(KafkaError::UnknownMemberId),
-            true if request.generation != group.generation => Some(KafkaError::IllegalGeneration),
-            true => None,
-        };
+        let not_a_member =
+            match group.validate_member(&request.member, request.instance.as_ref(), &mut context) {
+                Err(KafkaError::FencedInstanceId) => return Err(ErrorCode::FENCED_INSTANCE_ID),
+                Err(error) => Some(error),
+                Ok(()) => (request.generation != group.generation).then_some(KafkaError::IllegalGeneration),
+            };
         if group.state == GroupState::CompletingRebalance {
-            return Err(context.era.rules.commit_while_syncing.error(not_a_member));
+            return Err(context.era.rules.commit_while_syncing.error(not_a_member).into());
         }
         not_a_member.map_or(Ok(()), Err)?;
         group.restart_session(&request.member, &context);
         Ok(())
     }
 
+    /// Creates the group of a standalone consumer that commits offsets.
+    pub(super) fn add_for_commit(&mut self, name: &Name, env: &Env<'_>) {
+        self.get_or_add(name, env);
+        if is_new_coordinator(&self.era) {
+            self.unwritten.entry(self.partition_of(name)).or_default().insert(name.clone());
+        }
+    }
+
     /// Applies the result of appending an offset commit, and responds to the request.
     pub(super) fn on_offsets_stored(
         &mut self,
         group: &Name,
-        requester: Requester,
-        offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
-        refused: Vec<(TopicPartition, KafkaError)>,
+        commit: Commit,
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let error = stored.err().map(|error| commit_error(error, &self.era));
         if let Some(group) = self.groups.get_mut(group) {
-            for (partition, committed) in &offsets {
+            for (partition, committed) in &commit.offsets {
                 group.on_commit_stored(*partition, stored.ok(), committed);
             }
-            let committed =
-                || offsets.iter().map(|(partition, committed)| (*partition, committed.offset)).collect();
+            let committed = || {
+                commit.offsets.iter().map(|(partition, committed)| (*partition, committed.offset)).collect()
+            };
             if stored.is_ok() {
                 env.note(|| Note::Group(group.name.clone(), GroupNote::Committed { offsets: committed() }));
             }
         }
-        let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        send_commit_response(requester, &partitions, error, refused, env);
+        let error = stored.err().map(|error| commit_error(error, &self.era));
+        commit.respond(error, |partitions| OffsetCommitResponse { partitions }, env);
     }
 
     /// Handles OffsetFetch.
@@ -225,29 +280,4 @@ pub(super) fn commit_error(error: KafkaError, era: &Era) -> KafkaError {
         KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::InvalidCommitOffsetSize,
         other => other,
     }
-}
-
-fn send_commit_response(
-    requester: Requester,
-    stored: &[TopicPartition],
-    error: Option<KafkaError>,
-    refused: Vec<(TopicPartition, KafkaError)>,
-    env: &mut Env<'_>,
-) {
-    env.reply(
-        requester.to,
-        OffsetCommitResponse { partitions: commit_errors(stored, error, refused) }.into(),
-    );
-}
-
-/// Builds the per-partition error codes of an offset commit response. The partitions in `stored` were sent to the log,
-/// and all get the result of that append (`error`). The partitions in `refused` were rejected earlier, and each keeps
-/// its own error.
-pub(super) fn commit_errors(
-    stored: &[TopicPartition],
-    error: Option<KafkaError>,
-    refused: Vec<(TopicPartition, KafkaError)>,
-) -> Vec<(TopicPartition, Option<KafkaError>)> {
-    let refused = refused.into_iter().map(|(partition, error)| (partition, Some(error)));
-    stored.iter().map(|partition| (*partition, error)).chain(refused).collect()
 }

@@ -169,7 +169,7 @@ impl Group {
         Group::respond(context, requester, response.for_version(requester.version));
     }
 
-    /// Removes a member, and starts or advances a rebalance for the others (`removeMemberAndUpdateGroup`).
+    /// Removes a member, and fails its waiting JoinGroup request. The caller must call [`Group::rebalance_without`].
     pub(super) fn remove_member(&mut self, id: &Name, reason: Reason, context: &mut GroupContext<'_, '_>) {
         let Some(removed) = self.remove(id) else { return };
         if let Some(requester) = removed.joins {
@@ -181,7 +181,6 @@ impl Group {
             true => GroupNote::MemberLeft { member: id.clone() },
             false => GroupNote::MemberRemoved { member: id.clone(), late: false },
         });
-        self.rebalance_without(reason, context);
     }
 
     /// Updates the group after a member is removed: starts a rebalance, or tries to complete the one in progress.

@@ -65,11 +65,8 @@ impl Group {
     ) -> Result<(), KafkaError> {
         let id = request.member;
         let other = |named: &Option<Name>, own: &Option<Name>| named.is_some() && named != own;
-        if self.is_fenced(&id, request.instance.as_ref()) {
-            return Err(KafkaError::FencedInstanceId);
-        } else if !self.has(&id) || self.state == GroupState::Empty {
-            return Err(KafkaError::UnknownMemberId);
-        } else if request.generation != self.generation {
+        self.validate_member(&id, request.instance.as_ref(), context)?;
+        if request.generation != self.generation {
             return Err(KafkaError::IllegalGeneration);
         } else if other(&request.protocol_type, &self.protocol_type)
             || other(&request.protocol, &self.protocol)

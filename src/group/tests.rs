@@ -5,6 +5,7 @@ mod admin;
 mod commits;
 mod expiry;
 mod loading;
+mod releases;
 mod sessions;
 mod static_members;
 

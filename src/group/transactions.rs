@@ -13,32 +13,17 @@
 //! Some releases apply the marker on the thread that also loads groups, after the WriteTxnMarkers response
 //! (KAFKA-17507). The simulator applies the marker in the same step that writes it.
 
+use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CommittedRecord, Group, GroupState};
-use super::records::{Key, OffsetAndMetadata};
-use super::{Name, offsets};
-use crate::era::Release;
-use crate::error::KafkaError;
+use super::offsets::{Commit, commit_error};
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::txn_offset_commit::{
-    ConsumerGroupMetadata, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    REPORTS_UNKNOWN_GROUP, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
-
-/// For each release, whether TxnOffsetCommit fails with UNKNOWN_MEMBER_ID if it has an unknown `group.instance.id`, but
-/// no member id or generation (Kafka pull request 9958).
-const INSTANCE_NAMES_MEMBER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
-
-/// A transactional offset commit whose append has not completed.
-#[derive(Clone, Debug)]
-pub(super) struct TxnCommit {
-    requester: Requester,
-    producer_id: i64,
-    offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
-    /// The partitions of the TxnOffsetCommit request that were rejected and not appended, each with its error.
-    refused: Vec<(TopicPartition, KafkaError)>,
-}
 
 impl GroupCoordinator {
     /// Handles TxnOffsetCommit. If the broker failed to verify the transaction with the transaction coordinator,
@@ -54,109 +39,112 @@ impl GroupCoordinator {
         self.commit_txn_offsets(requester, request, Vec::new(), refused, env);
     }
 
-    /// Handles TxnOffsetCommit. `refused` lists the nonexistent partitions that the broker has already removed from the
+    /// Handles TxnOffsetCommit. `unknown` lists the nonexistent partitions that the broker has already removed from the
     /// request. If the broker failed to verify the transaction with the transaction coordinator, `unverified` is the
     /// error.
     pub(crate) fn commit_txn_offsets(
         &mut self,
         requester: Requester,
         request: TxnOffsetCommitRequest,
-        mut refused: Vec<(TopicPartition, KafkaError)>,
+        unknown: Vec<(TopicPartition, KafkaError)>,
         unverified: Option<KafkaError>,
         env: &mut Env<'_>,
     ) {
-        if request.partitions.is_empty() {
-            return send_txn_commit_response(requester, &[], None, refused, env);
-        }
-        let accepted = unverified.map_or_else(|| self.accept_txn_commit(&request.group, env), Err);
-        // Kafka throws an exception when it builds a transactional batch without a producer id or epoch.
-        let has_producer = request.producer.0 >= 0 && request.producer.1 >= 0;
-        let accepted = accepted.and(has_producer.then_some(()).ok_or(KafkaError::UnknownServerError));
-        let accepted = accepted.map_err(|error| {
-            env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, requester.version))
+        let accepted = match request.partitions.is_empty() {
+            true => Ok(()),
+            false => self.accept_txn_commit(requester, &request, unverified, env),
+        };
+        let accepted = accepted.map_err(|code| {
+            let rule = self.era.rules.offsets_while_loading;
+            code.known()
+                .map_or(code, |error| env.decide(rule, |rule| rule.told(error, requester.version)).into())
         });
-        let mut offsets = Vec::with_capacity(request.partitions.len());
-        for committed in request.partitions {
-            let partition = committed.partition;
-            match accepted {
-                Err(error) => refused.push((partition, error)),
-                Ok(()) if self.is_metadata_too_large(&committed) => {
-                    refused.push((partition, KafkaError::OffsetMetadataTooLarge));
-                }
-                Ok(()) => offsets.push((partition, self.to_offset_and_metadata(committed, None, env.wall))),
-            }
+        let commit =
+            self.validate_offsets(requester, request.partitions, unknown, accepted, (env.wall, None));
+        if commit.offsets.is_empty() {
+            return commit.respond(None, |partitions| TxnOffsetCommitResponse { partitions }, env);
         }
-        if offsets.is_empty() {
-            return send_txn_commit_response(requester, &[], None, refused, env);
-        }
-        let (group, producer) = (request.group.group, request.producer);
-        let key = |partition| Key::Offset { group: group.clone(), partition }.write();
-        let records =
-            offsets.iter().map(|(partition, of)| (key(*partition), Some(of.write(&self.era)))).collect();
-        let Some((known, mut context)) = self.group_with_context(&group, env) else { return };
-        let pending = known.pending_txn_offsets.entry(producer.0).or_default();
-        for (partition, committed) in &offsets {
+        let (name, producer) = (request.group.group, request.producer);
+        self.track_transaction(&name, producer.0);
+        let (group, mut context) =
+            self.group_with_context(&name, env).expect("`accept_txn_commit` has found or created the group");
+        let pending = group.pending_txn_offsets.entry(producer.0).or_default();
+        for (partition, committed) in &commit.offsets {
             // Use a placeholder for the commit record's offset in `__consumer_offsets`. The real offset is filled in
             // when the append completes.
             let record = CommittedRecord { appended_at: Offset::NONE, committed: committed.clone() };
             pending.insert(*partition, record);
         }
-        let on_append =
-            OnAppend::TxnCommit(TxnCommit { requester, producer_id: producer.0, offsets, refused });
-        context.store_in_transaction(&group, records, producer, on_append);
+        let records = commit.records(&name, context.era);
+        let on_append = OnAppend::TxnCommit { producer_id: producer.0, commit };
+        context.store_in_transaction(&name, records, producer, on_append);
     }
 
+    /// Remembers that a group has pending offsets of a producer, so that the producer's next marker finds the group.
+    pub(super) fn track_transaction(&mut self, group: &Name, producer_id: i64) {
+        let partition = self.partition_of(group);
+        self.in_transactions.entry((partition, producer_id)).or_default().insert(group.clone());
+    }
+
+    /// Validates the transaction, the group and the member of a transactional offset commit, and may create the group.
     fn accept_txn_commit(
         &mut self,
-        consumer: &ConsumerGroupMetadata,
+        requester: Requester,
+        request: &TxnOffsetCommitRequest,
+        unverified: Option<KafkaError>,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
-        self.check_status(&consumer.group)?;
-        let is_unknown = !self.groups.contains_key(&consumer.group);
-        if is_unknown && consumer.generation >= 0 && offsets::is_new_coordinator(&self.era) {
-            return Err(KafkaError::IllegalGeneration);
+    ) -> Result<(), ErrorCode> {
+        let (consumer, unknown_group) = (&request.group, self.era.rules.unknown_group);
+        let status = self.check_status(&consumer.group);
+        if status.is_ok() && unknown_group.is_created_by_transaction() {
+            self.get_or_add(&consumer.group, env);
         }
-        self.get_or_add(&consumer.group, env);
-        let (group, rules) = (&self.groups[&consumer.group], &self.era.rules);
-        let names_member = !consumer.member.is_empty() || consumer.instance.is_some();
-        if consumer.generation < 0
+        unverified.map_or(status, Err)?;
+        if !self.groups.contains(&consumer.group) {
+            if consumer.generation >= 0 {
+                let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
+                return Err(env.decide(unknown_group, |rule| rule.error(knows_not_found)));
+            }
+            self.add_for_commit(&consumer.group, env);
+        }
+        let (group, mut context) =
+            self.group_with_context(&consumer.group, env).expect("the group was found or created above");
+        let (rules, instance) = (&context.era.rules, consumer.instance.as_ref());
+        let names_member = !consumer.member.is_empty() || instance.is_some();
+        let is_simple = consumer.generation < 0
             && group.state == GroupState::Empty
-            && env.decide(rules.simple_commit, |rule| rule.is_taken(names_member))
-        {
-            return Ok(());
-        }
-        let is_fenced = group.is_fenced(&consumer.member, consumer.instance.as_ref());
-        let instance_counts = is_fenced || self.era.release.look_up(INSTANCE_NAMES_MEMBER) == Some(&true);
+            && context.env.decide(rules.simple_commit, |rule| rule.is_taken(names_member));
         let identifies_member = consumer.generation >= 0
             || !consumer.member.is_empty()
-            || consumer.instance.is_some() && instance_counts;
-        let is_checked = identifies_member && env.decide(rules.offsets_of_members, |rule| rule.is_checked());
-        if !is_checked {
-            Ok(())
-        } else if is_fenced {
-            Err(KafkaError::FencedInstanceId)
-        } else if !group.has(&consumer.member) {
-            Err(KafkaError::UnknownMemberId)
-        } else if consumer.generation != group.generation {
-            Err(KafkaError::IllegalGeneration)
-        } else {
-            Ok(())
+            || group.static_member(instance).is_some()
+            || instance.is_some() && rules.unknown_instance.is_refused();
+        if !is_simple
+            && identifies_member
+            && context.env.decide(rules.offsets_of_members, |rule| rule.is_checked())
+        {
+            group.validate_member(&consumer.member, instance, &mut context)?;
+            if consumer.generation != group.generation {
+                return Err(ErrorCode::ILLEGAL_GENERATION);
+            }
         }
+        // Kafka throws an exception when it builds a transactional batch without a producer id or epoch.
+        let has_producer = request.producer.0 >= 0 && request.producer.1 >= 0;
+        has_producer.then_some(()).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
     }
 
     /// Applies the result of appending a transactional offset commit, and responds to the request.
     pub(super) fn on_txn_commit_stored(
         &mut self,
         name: &Name,
-        commit: TxnCommit,
+        producer_id: i64,
+        commit: Commit,
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let TxnCommit { requester, producer_id, offsets, refused } = commit;
         if let Some(group) = self.groups.get_mut(name)
             && let Some(pending) = group.pending_txn_offsets.get_mut(&producer_id)
         {
-            for (partition, committed) in &offsets {
+            for (partition, committed) in &commit.offsets {
                 match (stored, pending.get_mut(partition)) {
                     (Ok(at), Some(known)) if known.committed == *committed => known.appended_at = at,
                     (Err(_), Some(known)) if known.committed == *committed => _ = pending.remove(partition),
@@ -167,9 +155,8 @@ impl GroupCoordinator {
                 group.pending_txn_offsets.remove(&producer_id);
             }
         }
-        let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        let error = stored.err().map(|error| offsets::commit_error(error, &self.era));
-        send_txn_commit_response(requester, &partitions, error, refused, env);
+        let error = stored.err().map(|error| commit_error(error, &self.era));
+        commit.respond(error, |partitions| TxnOffsetCommitResponse { partitions }, env);
     }
 
     /// Applies or drops a producer's pending offsets after its marker is written to a partition of
@@ -181,13 +168,12 @@ impl GroupCoordinator {
         committed: bool,
         env: &mut Env<'_>,
     ) {
-        let partitions = self.partitions;
-        let of_partition = |name: &Name| super::partition_for(name, partitions) == partition;
-        for (name, group) in self.groups.iter_mut().filter(|(name, _)| of_partition(name)) {
+        for name in self.in_transactions.remove(&(partition, producer_id)).unwrap_or_default() {
+            let Some(group) = self.groups.get_mut(&name) else { continue };
             let Some(pending) = group.pending_txn_offsets.remove(&producer_id) else { continue };
-            let offsets = if committed { group.apply_txn_offsets(pending) } else { Vec::new() };
             if committed {
-                env.note(|| Note::Group(name.clone(), GroupNote::Committed { offsets }));
+                let offsets = group.apply_txn_offsets(pending);
+                env.note(|| Note::Group(name, GroupNote::Committed { offsets }));
             }
         }
     }
@@ -216,15 +202,4 @@ impl Group {
         }
         taken
     }
-}
-
-fn send_txn_commit_response(
-    requester: Requester,
-    stored: &[TopicPartition],
-    error: Option<KafkaError>,
-    refused: Vec<(TopicPartition, KafkaError)>,
-    env: &mut Env<'_>,
-) {
-    let partitions = offsets::commit_errors(stored, error, refused);
-    env.reply(requester.to, TxnOffsetCommitResponse { partitions }.into());
 }

@@ -62,7 +62,7 @@ pub struct DescribedMember {
     pub host: &'static str,
     /// The member's serialized subscription. It is empty unless the group is stable.
     pub subscription: Bytes,
-    /// The member's serialized assignment. It is empty unless the group is stable.
+    /// The member's serialized assignment. Up to Kafka 3.9, it is empty unless the group is stable.
     pub assignment: Bytes,
 }
 

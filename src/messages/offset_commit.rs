@@ -32,6 +32,9 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 2, 0), 10),
 ];
 
+/// The first version of OffsetCommit that supports GROUP_ID_NOT_FOUND.
+pub(crate) const REPORTS_UNKNOWN_GROUP: i16 = 9;
+
 /// An OffsetCommit request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetCommitRequest {

@@ -35,6 +35,8 @@ pub const CARRIES_MEMBER: i16 = 3;
 /// The first version of TxnOffsetCommit in which the group coordinator itself adds the group's `__consumer_offsets`
 /// partition to the transaction.
 pub const ADDS_PARTITION: i16 = 5;
+/// The first version of TxnOffsetCommit that supports GROUP_ID_NOT_FOUND.
+pub(crate) const REPORTS_UNKNOWN_GROUP: i16 = 6;
 
 /// The group membership of the consumer whose offsets are committed (`ConsumerGroupMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]

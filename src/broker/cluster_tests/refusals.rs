@@ -144,8 +144,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
                 ("unknown member", Leader, commit(by, ("g", 1, "member"), "t-0", 0), UnknownMemberId),
                 ("group id too long", Leader, commit(by, (&long, -1, ""), "t-0", 0), InvalidGroupId),
             ];
-            // A known difference: from 4.0 on, Kafka answers OffsetCommit version 9 and later for an unknown group with
-            // GROUP_ID_NOT_FOUND. The simulator does not have that error code, so this test expects ILLEGAL_GENERATION.
+            // `KafkaError` has ILLEGAL_GENERATION in place of GROUP_ID_NOT_FOUND. `group::tests` checks the exact code.
             let of_unknown = if by.is_some() && facts.era.has_zookeeper() { UnknownMemberId } else { IllegalGeneration };
             cases.push(("unknown group", Leader, commit(by, ("none", 1, "member"), "t-0", 0), of_unknown));
             cases.extend(by.map(|_| ("empty group id", Leader, commit(by, ("", -1, ""), "t-0", 0), InvalidGroupId)));

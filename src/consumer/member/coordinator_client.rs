@@ -146,7 +146,7 @@ impl Consumer {
         let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
         let (now, fenced_member) = (env.now, self.era.rules.fenced_member);
         let member = self.member_mut();
-        match (about, response) {
+        match (about, response.into_parts().0) {
             (RequestPurpose::Former, _) => {}
             (_, response @ (Response::JoinGroup(_) | Response::SyncGroup(_))) => {
                 member.unread.push_back(response);

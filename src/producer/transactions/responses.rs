@@ -33,7 +33,7 @@ impl Producer {
     /// [`super::Transactions::is_waiting_for`] that the response belongs to that request.
     pub(in crate::producer) fn on_coordinator(&mut self, response: Response, env: &mut Env<'_>) {
         let job = self.take_in_flight_request();
-        match (&job.body, response) {
+        match (&job.body, response.into_parts().0) {
             (RequestBody::Find(kind, key), Response::FindCoordinator(answer)) => match answer.coordinator {
                 Ok((broker, node)) => {
                     let requests = &mut self.transactions_mut().requests;

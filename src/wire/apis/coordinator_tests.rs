@@ -278,7 +278,10 @@ fn a_commit_has_the_last_offset_of_each_partition_and_no_placeholder_values() {
         fields! { Name: "t", Partitions: vec![at(4), at(9)] },
         fields! { Name: "a b", Partitions: vec![at(1)] },
     ];
-    let (requests, response) = Client::of(NEWEST).send(ApiKey::OffsetCommit, 4, fields! { Topics: topics });
+    let request = fields! { Topics: topics };
+    let (_, response) = Client::of(NEWEST).send(ApiKey::OffsetCommit, 4, request.clone());
+    assert_eq!(numbers(&response, "ErrorCode"), [0, 0, 3], "from 4.0 on, each entry has a result");
+    let (requests, response) = Client::of(Release::new(3, 9, 1)).send(ApiKey::OffsetCommit, 4, request);
     let [Request::OffsetCommit(commit)] = &requests[..] else { panic!("{requests:?}") };
     let [offset] = &commit.partitions[..] else { panic!("{commit:?}") };
     assert_eq!(
@@ -286,6 +289,38 @@ fn a_commit_has_the_last_offset_of_each_partition_and_no_placeholder_values() {
         (None, Offset(9), None, "")
     );
     assert_eq!(numbers(&response, "ErrorCode"), [0, 3]);
+}
+
+#[test]
+fn sync_group_must_name_the_protocol_from_version_5_on() {
+    let request = fields! { ProtocolType: "consumer", ProtocolName: Value::Null };
+    for (version, expected) in [(4, vec![]), (5, vec![23])] {
+        assert_eq!(errors(&Client::of(NEWEST).send(ApiKey::SyncGroup, version, request.clone()).1), expected);
+    }
+}
+
+#[test]
+fn a_repeated_name_has_a_limited_number_of_results() {
+    for (count, results) in [(2, 2), (100, 4)] {
+        let mut client = Client::of(NEWEST);
+        let (_, response) =
+            client.send(ApiKey::DescribeTransactions, 0, fields! { TransactionalIds: vec!["a"; count] });
+        assert_eq!(response.structs("TransactionStates").len(), results);
+        let (_, response) =
+            client.send(ApiKey::OffsetFetch, 8, fields! { Groups: vec![fields! { GroupId: "g" }; count] });
+        assert_eq!(response.structs("Groups").len(), results);
+    }
+}
+
+#[test]
+fn offset_fetch_returns_a_topic_without_partitions_from_4_0_on() {
+    for (release, topics) in [(Release::new(3, 9, 1), 0), (NEWEST, 1)] {
+        let request = fields! { Topics: vec![fields! { Name: "t" }] };
+        assert_eq!(
+            Client::of(release).send(ApiKey::OffsetFetch, 7, request).1.structs("Topics").len(),
+            topics
+        );
+    }
 }
 
 #[test]

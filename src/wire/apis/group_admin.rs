@@ -1,7 +1,7 @@
 //! DescribeGroups, ConsumerGroupDescribe, ListGroups and DeleteGroups. Each group that a request names becomes one
 //! request to the broker.
 
-use super::{Translation, distinct};
+use super::{Translation, distinct, limit_repeats};
 use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::messages::consumer_group_describe::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
@@ -20,7 +20,7 @@ const GROUP_OPERATIONS: &[(Release, i32)] = &[
 ];
 
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let groups = distinct(request.strs("Groups"));
+    let groups = limit_repeats(request.strs("Groups"), Clone::clone);
     let operations = context.release.look_up(GROUP_OPERATIONS).copied();
     let operations = operations.filter(|_| request.bool("IncludeAuthorizedOperations"));
     let requests = groups.iter().map(|group| DescribeGroupsRequest::new(group.clone()).into()).collect();
@@ -55,7 +55,7 @@ pub(super) fn describe_consumer_groups(
     request: &Struct,
     _: &mut Context<'_>,
 ) -> Result<Translation, Refusal> {
-    let groups = distinct(request.strs("GroupIds"));
+    let groups = limit_repeats(request.strs("GroupIds"), Clone::clone);
     let requests =
         groups.iter().map(|group| ConsumerGroupDescribeRequest::new(group.clone()).into()).collect();
     Ok(Translation::many(requests, |responses: Vec<ConsumerGroupDescribeResponse>, _| {

@@ -3,6 +3,7 @@
 
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::consumer::protocol::{PROTOCOL_TYPE, read_topics};
+use crate::error::KafkaError;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeavingMember};
@@ -16,6 +17,8 @@ use std::sync::Arc;
 
 /// The first version of LeaveGroup with a list of members (KIP-345).
 const HAS_MEMBER_LIST: i16 = 3;
+/// The first version of SyncGroup in which the protocol type and name are mandatory (KIP-559).
+const NAMES_PROTOCOL: i16 = 5;
 
 pub(super) fn join(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     if context.is_memory_full() {
@@ -77,6 +80,9 @@ pub(super) fn sync(request: &Struct, context: &mut Context<'_>) -> Result<Transl
         protocol: request.nullable_str("ProtocolName"),
         assignments: named_bytes(request.structs("Assignments"), "MemberId", "Assignment"),
     };
+    if context.version >= NAMES_PROTOCOL && (sync.protocol_type.is_none() || sync.protocol.is_none()) {
+        return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::InconsistentGroupProtocol }));
+    }
     if context.is_memory_full() && !sync.assignments.is_empty() {
         return Ok(Translation::immediate(fields! { ErrorCode: COORDINATOR_IS_FULL }));
     }

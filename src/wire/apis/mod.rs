@@ -29,7 +29,7 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -141,6 +141,14 @@ fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
     let mut seen = BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));
     names
+}
+
+/// Drops the entries of a request whose name has already occurred four times. Kafka returns a result for every
+/// occurrence, but without a limit a short request could cause a huge response.
+fn limit_repeats<T>(entries: impl IntoIterator<Item = T>, name: impl Fn(&T) -> Arc<str>) -> Vec<T> {
+    let mut counts = BTreeMap::new();
+    let is_kept = |entry: &T| *counts.entry(name(entry)).and_modify(|count| *count += 1).or_insert(1) <= 4;
+    entries.into_iter().filter(is_kept).collect()
 }
 
 /// Returns the field `TopicId` of a request's topic, unless it is zero, which stands for no id.

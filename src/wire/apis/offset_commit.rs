@@ -8,8 +8,10 @@
 use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
-use crate::error::KafkaError;
-use crate::ids::Offset;
+use crate::era::Release;
+use crate::error::{ErrorCode, KafkaError};
+use crate::ids::{Offset, TopicPartition};
+use crate::messages::Response;
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse};
 use crate::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteResponse};
 use crate::messages::txn_offset_commit::{
@@ -19,6 +21,7 @@ use crate::time::Micros;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
+use std::collections::BTreeMap;
 
 const COMMIT: Layout = Layout { has_ids: Some(10), ..TOPICS };
 const TXN_COMMIT: Layout = Layout { has_ids: Some(6), ..TOPICS };
@@ -29,6 +32,12 @@ const KNOWS_ABORTABLE: i16 = 4;
 /// than the request. A batch of this size is also far above the default of `message.max.bytes`.
 const MOST_KEY_BYTES: usize = 32 << 20;
 
+/// Returns whether a response about offsets has a result for each entry of the request. Up to Kafka 3.9, the coordinator
+/// collects the partitions in a map, which drops repeated partitions and topics without partitions.
+pub(super) fn answers_each_entry(context: &Context<'_>) -> bool {
+    context.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
+}
+
 /// Reads the partitions of an OffsetCommit or TxnOffsetCommit request, and the offsets to send to the broker. If the
 /// request has several offsets for one partition, the last one is committed.
 fn read_offsets(
@@ -38,7 +47,9 @@ fn read_offsets(
 ) -> Result<(Vec<Requested>, Vec<OffsetCommitPartition>), Refusal> {
     let mut all = layout.read(request, context)?;
     all.iter_mut().for_each(|(one, _)| one.refuse_replaced_id(context));
-    keep_last(&mut all);
+    if !answers_each_entry(context) {
+        keep_last(&mut all);
+    }
     let is_too_large = all.len() * request.str("GroupId").len() > MOST_KEY_BYTES;
     let refusal = match context.is_memory_full() {
         true => Some(COORDINATOR_IS_FULL),
@@ -60,6 +71,40 @@ fn read_offsets(
     Ok((all.into_iter().map(|(one, _)| one).collect(), offsets))
 }
 
+/// Builds the response to OffsetCommit or TxnOffsetCommit.
+fn respond(
+    layout: &Layout,
+    mut requested: Vec<Requested>,
+    response: Response,
+    context: &Context<'_>,
+) -> Struct {
+    let (response, codes) = response.into_parts();
+    let (Response::OffsetCommit(OffsetCommitResponse { partitions })
+    | Response::TxnOffsetCommit(TxnOffsetCommitResponse { partitions })) = response
+    else {
+        unreachable!("an offset commit got a {:?} response", response.api())
+    };
+    // The broker responds to the entries of a repeated partition in request order.
+    let mut by_partition = BTreeMap::<TopicPartition, Vec<Option<ErrorCode>>>::new();
+    for (partition, error) in partitions.into_iter().rev() {
+        by_partition.entry(partition).or_default().push(error.map(|error| codes.code(partition, error)));
+    }
+    let mut results = Vec::new();
+    for one in &mut requested {
+        let Ok(partition) = one.partition else { continue };
+        match by_partition.get_mut(&partition).and_then(Vec::pop).expect("the broker responds to every entry")
+        {
+            // Only this error can differ between the entries of one partition.
+            Some(error @ ErrorCode::OFFSET_METADATA_TOO_LARGE) => one.partition = Err(error),
+            Some(ErrorCode::TRANSACTION_ABORTABLE) if context.version < KNOWS_ABORTABLE => {
+                results.push((partition, Some(ErrorCode::INVALID_TXN_STATE)));
+            }
+            error => results.push((partition, error)),
+        }
+    }
+    layout.write_errors("ErrorCode", requested, results, context)
+}
+
 pub(super) fn commit(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let (requested, offsets) = read_offsets(&COMMIT, request, context)?;
     // A retention time of -1 selects the broker's default. Any other negative value counts as zero, so the offsets are
@@ -73,9 +118,7 @@ pub(super) fn commit(request: &Struct, context: &mut Context<'_>) -> Result<Tran
         retention: retention.map(Micros::from_millis),
         partitions: offsets,
     };
-    Ok(Translation::one(commit, |response: OffsetCommitResponse, context| {
-        COMMIT.write_errors("ErrorCode", requested, response.partitions, context)
-    }))
+    Ok(Translation::one(commit, |response, context| respond(&COMMIT, requested, response, context)))
 }
 
 pub(super) fn commit_in_transaction(
@@ -95,14 +138,7 @@ pub(super) fn commit_in_transaction(
         group,
         partitions: offsets,
     };
-    Ok(Translation::one(commit, move |mut response: TxnOffsetCommitResponse, context| {
-        for (_, error) in &mut response.partitions {
-            if *error == Some(KafkaError::TransactionAbortable) && context.version < KNOWS_ABORTABLE {
-                *error = Some(KafkaError::InvalidTxnState);
-            }
-        }
-        TXN_COMMIT.write_errors("ErrorCode", requested, response.partitions, context)
-    }))
+    Ok(Translation::one(commit, |response, context| respond(&TXN_COMMIT, requested, response, context)))
 }
 
 pub(super) fn delete(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {

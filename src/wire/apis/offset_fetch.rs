@@ -6,8 +6,9 @@
 //! Left out: version 0, which reads offsets from ZooKeeper, and is not offered. The member id and epoch of version 9
 //! are ignored, as Kafka does for classic groups.
 
-use super::Translation;
+use super::offset_commit::answers_each_entry;
 use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
+use super::{Translation, limit_repeats};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicId};
 use crate::messages::metadata::MetadataRequest;
@@ -16,7 +17,7 @@ use crate::messages::{Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The first version with an error code for the whole group. Earlier versions repeat the error for each partition.
@@ -34,6 +35,8 @@ struct RequestedGroup {
     group: Arc<str>,
     /// The requested partitions. `None` means all partitions for which the group has offsets.
     partitions: Option<Vec<Requested>>,
+    /// The response's entries for the requested topics that have no partitions.
+    empty_topics: Vec<Struct>,
 }
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
@@ -43,13 +46,27 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     } else {
         std::slice::from_ref(request)
     };
-    let mut seen = BTreeSet::new();
     let mut groups = Vec::new();
-    for entry in entries.iter().filter(|entry| seen.insert(entry.str("GroupId"))) {
+    for entry in limit_repeats(entries, |entry| entry.str("GroupId")) {
         let mut partitions = REQUEST.read_numbers(entry, context)?;
         partitions.iter_mut().for_each(|one| one.refuse_replaced_id(context));
         let partitions = (!entry.is_null("Topics")).then_some(partitions);
-        groups.push(RequestedGroup { group: entry.str("GroupId"), partitions });
+        let is_empty =
+            |topic: &&Struct| topic.i32s(REQUEST.partitions).is_empty() && answers_each_entry(context);
+        let keys = entry
+            .structs("Topics")
+            .iter()
+            .filter(is_empty)
+            .map(|topic| REQUEST.topic_key(topic, context.version));
+        let empty_topics = keys.map(|key| match key {
+            TopicKey::Name(name) => fields! { Name: name },
+            TopicKey::Id(id) => fields! { TopicId: id },
+        });
+        groups.push(RequestedGroup {
+            group: entry.str("GroupId"),
+            partitions,
+            empty_topics: empty_topics.collect(),
+        });
     }
     let fetch = |requested: &RequestedGroup| OffsetFetchRequest {
         group: requested.group.clone(),
@@ -80,7 +97,11 @@ fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut 
         let error = response.error;
         let topics = match requested.partitions {
             _ if error.is_some() && version >= HAS_GROUP_ERROR => Struct::default(),
-            Some(partitions) => requested_offsets(partitions, response),
+            Some(partitions) => {
+                let mut topics = requested_offsets(partitions, response).structs(RESPONSE.topics).to_vec();
+                topics.extend(requested.empty_topics);
+                fields! { Topics: topics }
+            }
             None => all_offsets(response, &ids, version),
         };
         (requested.group, topics.and(fields! { ErrorCode: error }))

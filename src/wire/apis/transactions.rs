@@ -2,7 +2,7 @@
 //! DescribeTransactions and ListTransactions. The coordinator itself chooses the error codes for old versions.
 
 use super::partitions::{Layout, TOPICS, accepted};
-use super::{COORDINATOR_IS_FULL, Translation, distinct};
+use super::{COORDINATOR_IS_FULL, Translation, limit_repeats};
 use crate::coordinator::is_internal;
 use crate::error::{ErrorCode, KafkaError};
 use crate::group::OFFSETS_TOPIC;
@@ -140,7 +140,7 @@ pub(super) fn end(request: &Struct, _: &mut Context<'_>) -> Result<Translation, 
 }
 
 pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let ids = distinct(request.strs("TransactionalIds"));
+    let ids = limit_repeats(request.strs("TransactionalIds"), Clone::clone);
     let requests = ids.iter().map(|id| DescribeTransactionsRequest { transactional_id: id.clone() }.into());
     Ok(Translation::many(requests.collect(), |responses: Vec<DescribeTransactionsResponse>, _| {
         let states = ids.into_iter().zip(responses).map(|(id, response)| {
