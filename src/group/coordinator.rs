@@ -181,6 +181,23 @@ impl GroupCoordinator {
         self.groups.iter()
     }
 
+    /// Returns the argument for a later call of [`GroupCoordinator::groups_changed_since`].
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn groups_version(&self) -> u64 {
+        self.groups.version()
+    }
+
+    /// Returns the ids of the groups that may have been added, changed or removed since this version. Returns `None` if
+    /// the coordinator no longer knows them.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn groups_changed_since(&self, version: u64) -> Option<BTreeSet<&Arc<str>>> {
+        self.groups.changed_since(version)
+    }
+
     /// Returns the partition of [`OFFSETS_TOPIC`] that a group maps to.
     pub fn partition_of(&self, group: &str) -> i32 {
         partition_for(group, self.partitions)

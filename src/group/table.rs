@@ -1,10 +1,13 @@
-//! The groups of a coordinator, with an index of their timers, so that the work per request does not grow with the
-//! number of groups.
+//! The groups of a coordinator, with an index of their timers and a list of recent changes, so that the work per
+//! request does not grow with the number of groups.
 
 use super::Name;
 use super::metadata::Group;
 use crate::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The number of recent changes that a table remembers at least.
+const RECENT: usize = 64;
 
 /// The groups of a coordinator, by group id.
 #[derive(Clone, Default, Debug)]
@@ -14,6 +17,11 @@ pub(super) struct GroupTable {
     deadlines: BTreeSet<(Time, Name)>,
     /// The group that was last borrowed mutably. Its deadline may change until another group is borrowed.
     unindexed: Option<Name>,
+    /// The groups that were last added, removed or replaced as `unindexed`, oldest first. The list may be as long as
+    /// the table, so that a reader who must visit all groups has missed at least as many changes.
+    recent: VecDeque<Name>,
+    /// How many entries `recent` has ever had.
+    version: u64,
 }
 
 impl GroupTable {
@@ -28,7 +36,9 @@ impl GroupTable {
                 self.deadlines.remove(&(deadline, group.name.clone()));
             }
             self.deadlines.extend(self.unindexed_deadline());
-            self.unindexed = Some(group.name.clone());
+            if let Some(previous) = self.unindexed.replace(group.name.clone()) {
+                self.record_change(previous);
+            }
         }
         self.groups.get_mut(name)
     }
@@ -58,6 +68,7 @@ impl GroupTable {
     pub fn insert(&mut self, group: Group) {
         assert!(!self.contains(&group.name), "the coordinator already has group {}", group.name);
         self.deadlines.extend(group.deadline().map(|deadline| (deadline, group.name.clone())));
+        self.record_change(group.name.clone());
         self.groups.insert(group.name.clone(), group);
     }
 
@@ -65,6 +76,7 @@ impl GroupTable {
         if self.get_mut(name).is_some() {
             self.unindexed = None;
             self.groups.remove(name);
+            self.record_change(name.into());
         }
     }
 
@@ -81,6 +93,26 @@ impl GroupTable {
         indexed.chain(self.unindexed_deadline().filter(is_due)).map(|(_, name)| name).collect()
     }
 
+    /// Returns the argument for a later call of [`GroupTable::changed_since`].
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// Returns the ids of the groups that may have been added, changed or removed since the table had this version.
+    /// Returns `None` if the table no longer knows them.
+    pub fn changed_since(&self, version: u64) -> Option<BTreeSet<&Name>> {
+        let count = usize::try_from(self.version.checked_sub(version)?).ok()?;
+        Some(self.recent.range(self.recent.len().checked_sub(count)?..).chain(&self.unindexed).collect())
+    }
+
+    fn record_change(&mut self, name: Name) {
+        self.version += 1;
+        self.recent.push_back(name);
+        if self.recent.len() > self.groups.len().max(RECENT) {
+            self.recent.pop_front();
+        }
+    }
+
     fn unindexed_deadline(&self) -> Option<(Time, Name)> {
         let name = self.unindexed.as_ref()?;
         Some((self.groups[name].deadline()?, name.clone()))
@@ -93,19 +125,24 @@ mod tests {
     use crate::time::Timestamp;
 
     #[test]
-    fn the_index_follows_every_change_of_a_deadline() {
+    fn the_index_and_the_recent_changes_follow_every_change() {
         let mut table = GroupTable::default();
         for step in 0..500_u64 {
             let name: Name = format!("g{}", step * step % 7).into();
             let deadline = (step % 5 != 0).then_some(Time(step * 37 % 101));
+            let version = table.version();
             match table.get_mut(&name) {
-                None => table.insert(Group { sync_expires_at: deadline, ..Group::new(name, Timestamp(0)) }),
+                None => table
+                    .insert(Group { sync_expires_at: deadline, ..Group::new(name.clone(), Timestamp(0)) }),
                 Some(_) if step % 11 == 0 => table.remove(&name),
                 Some(group) => group.sync_expires_at = deadline,
             }
+            let changed = table.changed_since(version).expect("the changes are recent");
+            assert!(changed.contains(&name) && changed.len() <= 2, "{changed:?}");
             assert_eq!(table.deadline(), table.iter().filter_map(Group::deadline).min());
             let due = table.iter().filter(|group| group.deadline().is_some_and(|at| at <= Time(50)));
             assert_eq!(table.due(Time(50)), due.map(|group| group.name.clone()).collect());
         }
+        assert_eq!(table.changed_since(0), None);
     }
 }

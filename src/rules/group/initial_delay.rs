@@ -9,7 +9,7 @@ rule! {
     InitialDelay("initial-delay", Coordinators) {
         /// A new member extends the initial delay only if the group has never completed a rebalance.
         NewGroups("new-groups", "before KIP-848", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// A new member extends the initial delay of any group that was empty, such as after a restart of all consumers.
+        /// A new member extends the initial delay of any group that was empty, as after a restart of all consumers.
         EmptyGroups("empty-groups", "KIP-848", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }

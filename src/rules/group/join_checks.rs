@@ -1,5 +1,5 @@
-//! A broker can reject JoinGroup because it is not the coordinator, or because the session timeout is out of range. From
-//! 4.0 on, it checks the timeout before it passes the request to the coordinator (`GroupCoordinatorService.joinGroup`).
+//! A broker can reject JoinGroup because it is not the coordinator, or because the session timeout is out of range.
+//! From 4.0 on, it checks the timeout before the request reaches the coordinator (`GroupCoordinatorService.joinGroup`).
 
 use crate::era::Release;
 

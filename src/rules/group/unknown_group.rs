@@ -1,4 +1,4 @@
-//! A member can commit offsets for a group that its coordinator does not have, for example because the group was deleted
+//! A member can commit offsets for a group that its coordinator does not have, for example because it was deleted
 //! (`handleCommitOffsets`, `handleTxnCommitOffsets`, `OffsetMetadataManager.validateOffsetCommit`).
 
 use crate::era::Release;

@@ -2,8 +2,8 @@
 //! over the transactional id.
 //!
 //! With `transaction.version` 2, a producer may continue after its transaction has timed out. It first sends its own
-//! abort request, or InitProducerId, still with its old producer epoch. The coordinator accepts either as a retry if its
-//! own abort bumped the epoch once. If it bumped the epoch twice, it fences the producer. With older transaction
+//! abort request, or InitProducerId, still with its old producer epoch. The coordinator accepts either as a retry if
+//! its own abort bumped the epoch once. If it bumped the epoch twice, it fences the producer. With older transaction
 //! versions, the coordinator's abort always fences the producer.
 
 use crate::era::Release;

@@ -32,8 +32,8 @@ const KNOWS_ABORTABLE: i16 = 4;
 /// than the request. A batch of this size is also far above the default of `message.max.bytes`.
 const MOST_KEY_BYTES: usize = 32 << 20;
 
-/// Returns whether a response about offsets has a result for each entry of the request. Up to Kafka 3.9, the coordinator
-/// collects the partitions in a map, which drops repeated partitions and topics without partitions.
+/// Returns whether a response about offsets has a result for each entry of the request. Up to Kafka 3.9, the
+/// coordinator collects the partitions in a map, which drops repeated partitions and topics without partitions.
 pub(super) fn answers_each_entry(context: &Context<'_>) -> bool {
     context.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
 }

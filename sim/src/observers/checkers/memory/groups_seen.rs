@@ -190,6 +190,8 @@ type Coordinator = (LeaderEpoch, NodeId, u32);
 pub(in crate::observers::checkers) struct GroupsSeen {
     groups: Arc<BTreeMap<Arc<str>, GroupSeen>>,
     coordinators: Arc<BTreeMap<i32, Coordinator>>,
+    /// For each partition of `__consumer_offsets`: the last observed coordinator, and the version of its groups.
+    observed: Arc<BTreeMap<i32, (Coordinator, u64)>>,
     /// The (consumer group, partition) pairs whose committed offset may have changed in the last observed change of a
     /// `__consumer_offsets` partition.
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
@@ -262,24 +264,26 @@ impl GroupsSeen {
         }
         let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
         let log_end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
-        let of_partition = |name: &str| coordinator.partition_of(name) == partition.partition;
+        let version = coordinator.groups_version();
+        let last = Arc::make_mut(&mut self.observed).insert(partition.partition, (now, version));
+        let recent =
+            last.filter(|(by, _)| *by == now).and_then(|(_, last)| coordinator.groups_changed_since(last));
+        let all = || coordinator.groups().map(|group| &group.name).chain(self.groups.keys()).collect();
+        let names = recent.unwrap_or_else(all).into_iter();
+        let names: Vec<_> =
+            names.filter(|name| coordinator.partition_of(name) == partition.partition).cloned().collect();
         let groups = Arc::make_mut(&mut self.groups);
-        for group in coordinator.groups().filter(|group| of_partition(&group.name)) {
-            let seen = groups.entry(group.name.clone()).or_insert_with(|| GroupSeen::new(at));
-            let changed = seen.observe(group, now, log_end, at);
-            changed_offsets.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
-        }
-        if !is_newest {
-            return;
-        }
-        for (name, seen) in groups.iter_mut().filter(|(name, _)| of_partition(name)) {
-            match coordinator.group(name) {
-                Some(group) => seen.update_stored(group, now, log),
-                None => {
-                    (seen.assignment_version, seen.committed_version, seen.stored_version) =
-                        (None, None, None);
-                    seen.stored.clear();
+        for name in names {
+            if let Some(group) = coordinator.group(&name) {
+                let seen = groups.entry(name).or_insert_with(|| GroupSeen::new(at));
+                let changed = seen.observe(group, now, log_end, at);
+                changed_offsets.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
+                if is_newest {
+                    seen.update_stored(group, now, log);
                 }
+            } else if let Some(seen) = groups.get_mut(&name).filter(|_| is_newest) {
+                (seen.assignment_version, seen.committed_version, seen.stored_version) = (None, None, None);
+                seen.stored.clear();
             }
         }
     }
