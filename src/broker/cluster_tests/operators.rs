@@ -180,13 +180,17 @@ fn topic_settings_are_validated_stored_and_applied() {
         assert_eq!(cluster.alter(t, "cleanup.policy", Subtract("delete".into())), None);
         let cleanup = cluster.config_in_use().cleanup;
         assert!(cleanup.compact && !cleanup.delete);
-        for (name, operation) in
-            [("none", Set("1".into())), ("segment.ms", Set("x".into())), ("segment.ms", Append("1".into()))]
-        {
+        // Up to 3.2, a broker with ZooKeeper has another error for an invalid value.
+        let of_value = match cluster {
+            AnyCluster::ZooKeeper(_) => KafkaError::InvalidRequest,
+            AnyCluster::KRaft(_) => KafkaError::InvalidConfig,
+        };
+        assert_eq!(cluster.alter(t, "segment.ms", Set("x".into())), Some(of_value));
+        for (name, operation) in [("none", Set("1".into())), ("segment.ms", Append("1".into()))] {
             assert_eq!(cluster.alter(t, name, operation), Some(KafkaError::InvalidConfig), "{name}");
         }
         assert_eq!(cluster.alter(t, "segment.ms", Delete), None);
-        assert_eq!(cluster.replace(t, ("preallocate", "x"), true), Some(KafkaError::InvalidConfig));
+        assert_eq!(cluster.replace(t, ("preallocate", "x"), true), Some(of_value));
         assert_eq!(cluster.replace(t, ("preallocate", "true"), true), None);
         assert_eq!(cluster.value(t, "preallocate").0, "false");
         assert_eq!(cluster.replace(t, ("preallocate", "true"), false), None);

@@ -73,6 +73,7 @@ type Case = (&'static str, To, Request, KafkaError);
 
 #[rustfmt::skip]
 fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
+    let bad_value = if facts.era.has_quorum() { InvalidConfig } else { InvalidRequest };
     let Facts { producer, broker_epoch, quorum_epoch, .. } = *facts;
     let (t, new) = (tp("t-0"), (0, 0));
     let numbered = |partition| TopicPartition { partition, ..t };
@@ -286,11 +287,11 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("unknown setting", Quorum, set(Some("t"), "none", "1"), InvalidConfig),
             ("bad value", Quorum, set(Some("t"), "segment.ms", "x"), InvalidConfig),
             ("static setting", Quorum, set(None, "broker.rack", "a"), InvalidRequest),
-            ("bad value", ZkBroker, set(Some("t"), "segment.ms", "x"), InvalidConfig),
+            ("bad value", ZkBroker, set(Some("t"), "segment.ms", "x"), bad_value),
         ],
         ApiKey::AlterConfigs => {
             let replace = |name: &str| alter_configs::AlterConfigsRequest::new(ConfigResource::Topic(t.topic), [(name.into(), "x".into())].into(), false).into();
-            vec![("unknown setting", Leader, replace("none"), InvalidConfig), ("bad value", Controller, replace("segment.ms"), InvalidConfig)]
+            vec![("unknown setting", Leader, replace("none"), InvalidConfig), ("bad value", Controller, replace("segment.ms"), bad_value)]
         }
         ApiKey::DescribeConfigs => {
             let describe = |resource| describe_configs::DescribeConfigsRequest { resources: vec![(resource, Vec::new())], include_synonyms: false }.into();
@@ -350,7 +351,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             let request = |partition| describe_producers::DescribeProducersRequest { partitions: vec![tp(partition)] }.into();
             vec![
                 ("unknown topic", Leader, request("none-0"), UnknownTopicOrPartition),
-                ("follower", Follower, request("t-0"), NotLeaderOrFollower),
+                ("no replica", NoReplica, request("t-0"), NotLeaderOrFollower),
             ]
         }
         ApiKey::BrokerRegistration => vec![

@@ -211,7 +211,7 @@ fn a_create_time_topic_accepts_and_clears_the_log_append_time_flag_from_3_6() {
     assert_eq!(broker.fetched(fetch).unwrap().records[0].header.crc, plain.header.crc);
 }
 
-/// Returns a real consumer's request that waits up to 500 ms for any data.
+/// Returns a request that waits up to 500 ms for any data. From version 15 on, it counts as a real consumer's.
 fn real_fetch(partitions: &[FetchPartition]) -> FetchRequest {
     let request = Bench::fetch_request(-1, Bench::asked(t(0), 0));
     FetchRequest { replica_epoch: FetchRequest::REAL_CLIENT, partitions: partitions.to_vec(), ..request }
@@ -227,8 +227,8 @@ fn fetch_response(broker: &mut Bench, request: FetchRequest, version: i16) -> Fe
 fn an_unknown_partition_does_not_end_the_wait_for_a_known_one() {
     let mut broker = leader("4.4", &[1]);
     let (known, unknown) = (Bench::asked(t(0), 0), Bench::asked(t(2_000_000_000), 0));
-    assert_eq!(fetch_response(&mut broker, real_fetch(&[unknown]), 12).partitions.len(), 1);
-    let waiting = broker.send_version(real_fetch(&[unknown, known]).into(), 12);
+    assert_eq!(fetch_response(&mut broker, real_fetch(&[unknown]), 15).partitions.len(), 1);
+    let waiting = broker.send_version(real_fetch(&[unknown, known]).into(), 15);
     assert!(broker.answer(waiting).is_none());
     write(&mut broker, timed(&[1]));
     assert_eq!(broker.fetched(waiting).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
@@ -257,7 +257,7 @@ fn a_short_read_lists_the_aborted_transactions_up_to_the_next_index_entry() {
     write(&mut broker, ControlRecord::Abort { coordinator_epoch: 0 }.build(7, 0, Timestamp(1)).unwrap());
     let short = [t(0), t(1)].map(|partition| FetchPartition { max_bytes: 1, ..Bench::asked(partition, 0) });
     let request = FetchRequest { isolation: IsolationLevel::ReadCommitted, ..real_fetch(&short) };
-    let response = fetch_response(&mut broker, request, 12);
+    let response = fetch_response(&mut broker, request, 15);
     assert_eq!((response.partitions[0].records.len(), response.partitions[0].aborted.len()), (1, 1));
     assert_eq!((response.withheld, response.cut_off), (vec![t(1)], 0));
 }
