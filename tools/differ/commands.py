@@ -155,6 +155,7 @@ def check(options: argparse.Namespace) -> int:
         header, *sequences = map(json.loads, file)
     cluster = Cluster(Codec(find_jar(header["release"])), options.bootstrap)
     sequences = [sequence for sequence in sequences if is_selected(sequence["seed"], cluster, options)]
+    sequences = [sequence for sequence in sequences if sequence["seed"] not in options.skip]
     by_seed = {sequence["seed"]: sequence for sequence in sequences}
     results = run_all(cluster, list(by_seed), options.jobs, lambda s: replay(cluster, by_seed[s], options.messages))
     cluster.close()
@@ -177,6 +178,8 @@ def check(options: argparse.Namespace) -> int:
         print(f"{len(where):4} {kind} (seeds {', '.join(map(str, list(where)[:3]))})")
     print(", ".join(f"{family} {sum(equal)}/{len(equal)}" for family, equal in sorted(families.items())))
     print(f"{sum(any(d.is_decisive() for d in found) for found in results)} sequences stopped at an error code")
+    if options.skip:
+        print("skipped seeds:", *options.skip)
     equal = results.count([])
     print(f"{equal} of {len(sequences)} sequences equal")
     return 0 if sequences and equal == len(sequences) else 1
@@ -230,6 +233,7 @@ def main() -> int:
     recorder.add_argument("--release", default="4.4.0", help="the cluster's release, which selects the jar")
     recorder.add_argument("--repeats", type=int, default=1, help="how many replays must agree with a recording")
     checker.add_argument("file", type=Path)
+    checker.add_argument("--skip", type=int, action="append", default=[], metavar="SEED", help="leave out a sequence")
     checker.add_argument("--messages", action="store_true", help="also compare the beginnings of error messages")
     checker.add_argument("--verbose", action="store_true", help="print the requests of unequal sequences")
     checker.add_argument("--json", type=Path, help="write all differences to this file")
