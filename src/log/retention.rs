@@ -127,35 +127,55 @@ impl PartitionLog {
         wall: Timestamp,
         disk: &mut dyn Disk,
     ) -> Result<Vec<DeletedSegments>, LogError> {
+        let mut deleted = Vec::new();
+        self.delete_expired(high_watermark, (now, wall), disk, &mut deleted).map(|()| deleted)
+    }
+
+    /// Applies retention, and adds to `deleted` what it deletes. After a disk error, `deleted` and the log start offset
+    /// cover exactly the segments that were deleted before the error.
+    pub(crate) fn delete_expired(
+        &mut self,
+        high_watermark: Offset,
+        (now, wall): (Time, Timestamp),
+        disk: &mut dyn Disk,
+        deleted: &mut Vec<DeletedSegments>,
+    ) -> Result<(), LogError> {
         // Abort any compaction in progress before deleting segments. Normally there is none, because the log cleaner
         // applies retention between compactions. The exception is a topic whose `cleanup.policy` has changed.
         self.abort_cleaning(disk)?;
-        let mut deleted = Vec::new();
         for limit in self.retention_limits() {
-            let count = self.count_deletable(limit, high_watermark, wall, disk);
-            let timestamps = self.segments().take(count).map(|segment| segment.retention_timestamp(disk));
-            let Some(largest_timestamp) = timestamps.max() else { continue };
+            let deletable = self.count_deletable(limit, high_watermark, wall, disk);
+            let timestamps: Vec<Timestamp> =
+                self.segments().take(deletable).map(|segment| segment.retention_timestamp(disk)).collect();
             let (previous_start, previous_size) = (self.start, self.size());
-            if count > self.closed.len() {
+            if deletable > self.closed.len() {
                 self.roll(self.end, None, now, disk)?;
             }
             // Kafka raises the log start offset first, so a segment counts as deleted although a file has vanished.
-            let has_files = self.require_files(&self.closed[..count], "", disk);
-            for segment in Arc::make_mut(&mut self.closed).drain(..count).collect::<Vec<_>>() {
-                self.mark_deleted(&segment, now, disk)?;
+            let has_files = self.require_files(&self.closed[..deletable], "", disk);
+            let (closed, mut count) = (Arc::clone(&self.closed), 0);
+            let renamed = closed
+                .iter()
+                .take(deletable)
+                .try_for_each(|segment| self.mark_deleted(segment, now, disk).map(|()| count += 1));
+            if let Some(&largest_timestamp) = timestamps[..count].iter().max() {
+                drop(closed);
+                Arc::make_mut(&mut self.closed).drain(..count);
+                let first_remaining = self.segments().next().map_or(self.end, |segment| segment.base);
+                deleted.push(DeletedSegments {
+                    limit,
+                    count,
+                    previous_start,
+                    first_remaining,
+                    previous_size,
+                    largest_timestamp,
+                });
+                let forgotten = self.forget_deleted_segments(disk);
+                self.advance_start_offset(first_remaining, disk).and(forgotten)?;
             }
-            let first_remaining = self.forget_deleted_segments(disk)?;
-            self.advance_start_offset(first_remaining, disk)?;
-            deleted.push(DeletedSegments {
-                limit,
-                count,
-                previous_start,
-                first_remaining,
-                previous_size,
-                largest_timestamp,
-            });
+            renamed?;
             has_files?;
         }
-        Ok(deleted)
+        Ok(())
     }
 }

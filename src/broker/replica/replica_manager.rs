@@ -324,6 +324,11 @@ impl ReplicaManager {
         }
         while let Some(key) = self.timers.pop_due(env.now) {
             self.on_timer(key, env);
+            // As in Kafka, another thread takes a failed directory offline. In its own step, it cannot hide what the
+            // task changed before the disk error.
+            if self.timers.get(TimerKey::FailedDirectories).is_some() {
+                self.timers.set(TimerKey::FailedDirectories, env.now + Micros(1));
+            }
         }
         while let Some(fetch) = self.fetches.pop_due(env.now) {
             self.complete_fetch(&fetch, env);

@@ -39,8 +39,9 @@ impl ReplicaManager {
             has_deleted = true;
             let high_watermark = partition.high_watermark;
             let active_base = partition.log.active_segment().base;
-            let result = partition.log.apply_retention(high_watermark, env.now, env.wall, &mut *env.disk);
-            let Ok(deletions) = result.inspect_err(|error| failed = Some((tp, *error))) else { break };
+            let mut deletions = Vec::new();
+            let result =
+                partition.log.delete_expired(high_watermark, (env.now, env.wall), env.disk, &mut deletions);
             for deleted in deletions {
                 if deleted.first_remaining > active_base {
                     let (base, reason) = (deleted.first_remaining, RollReason::Retention);
@@ -54,6 +55,10 @@ impl ReplicaManager {
             }
             if !partition.is_leader() {
                 partition.high_watermark = partition.bounded(high_watermark);
+            }
+            if let Err(error) = result {
+                failed = Some((tp, error));
+                break;
             }
         }
         if let Some((tp, error)) = failed {
