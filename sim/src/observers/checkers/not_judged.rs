@@ -6,13 +6,14 @@
 //!
 //! The property `isr-refills` is listed for a partition in which a replication throttle keeps a replica out of the ISR.
 //! After an upgrade or a downgrade, the invariants that only one of the releases has are listed for every partition.
+//! `whole-transaction` is listed for an internal partition whose missing records prevent the check of offsets.
 
 use super::Checks;
 use super::memory::cleanup::CleanupHistory;
 use super::memory::committed_log::CommittedLog;
 use super::properties::{
     committed_metadata, compacted_replicas_agree, compaction_keeps_latest, isr_refills, one_quorum_leader,
-    quorum_high_watermark, retention_allows, unfenced_isr,
+    quorum_high_watermark, retention_allows, unfenced_isr, whole_transaction,
 };
 use crate::base::nodes::Nodes;
 use kafka::config::TopicConfig;
@@ -93,6 +94,15 @@ impl Checks {
                     why_replicas_are_not_compared(committed_log, cleanup),
                 );
             }
+        }
+        if self.ledger.transactions.with_offsets().next().is_some() {
+            all.extend(whole_transaction::incomplete_internal_partition(&self.history).map(|partition| {
+                NotJudged {
+                    property: whole_transaction::INFO.name,
+                    partition,
+                    reason: "records were lost or deleted, so the offsets of transactions were not checked",
+                }
+            }));
         }
         all
     }

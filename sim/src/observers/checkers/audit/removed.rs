@@ -231,7 +231,10 @@ impl Ending<'_> {
         {
             return None;
         }
-        removals.retain(|(offset, _)| !self.deciding().any(|seen| stores(seen, *offset)));
+        // A damaged copy does not keep a record that compaction has removed from another replica.
+        let is_readable =
+            |seen: &&Seen| copies.contains(&seen.node) || !self.committed_log.damaged.contains(&seen.node);
+        removals.retain(|(offset, _)| !self.deciding().filter(is_readable).any(|seen| stores(seen, *offset)));
         let (count, all) = (removals.len() as u64, (offsets.end - offsets.start) as u64);
         // If compaction wrongly removed the latest value of a key, the record normally counts as lost. Count it as
         // replaced instead if a later record with the same key has been committed by the end of the run.

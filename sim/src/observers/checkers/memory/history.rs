@@ -571,6 +571,10 @@ impl History {
             committed_log.weakly_matched.cut(node, kept_to);
         }
         if !dropped.is_empty() {
+            // Damage to a file can go unnoticed through a clean restart, until a later log recovery reads that file.
+            if restarted && committed_log.damaged.contains(&node) {
+                committed_log.lossy.insert(node);
+            }
             let (why, by_loss) = drop_cause(committed_log, node, &view);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
             committed_log.drops.extend(dropped.into_iter().map(drop));

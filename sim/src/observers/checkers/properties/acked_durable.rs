@@ -158,7 +158,8 @@ pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, c
         let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
             continue;
         };
-        let record_name = &record.name;
+        let (partition, name) = (record.partition, context.ledger.name(record.partition, &batch));
+        let record_name = format!("{name} ({partition} offset {})", batch.base_offset);
         let line = match record.acks {
             Acks::All => format!("{record_name} was acked with acks=all, but the record is lost: {cause}."),
             // With `acks=0` or `acks=1`, Kafka guarantees that a record is durable only after the high watermark has

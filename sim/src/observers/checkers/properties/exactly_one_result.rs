@@ -8,7 +8,7 @@
 //! Output records are matched to input records by value. Several input records may produce the same value. The checker
 //! then compares the numbers of input and output records for that value.
 
-use super::whole_transaction::has_lost_anything;
+use super::whole_transaction::incomplete_internal_partition;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
@@ -51,7 +51,7 @@ pub(in crate::observers::checkers) fn finish(
     context: &mut Context<'_>,
 ) {
     let (all, nodes) = (&context.ledger.transactions.inputs, context.nodes);
-    if all.is_empty() || has_lost_anything(history) {
+    if all.is_empty() || incomplete_internal_partition(history).is_some() {
         return;
     }
     let mut results = results(written);

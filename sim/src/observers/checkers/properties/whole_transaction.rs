@@ -18,10 +18,10 @@ use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{End, Transaction};
+use kafka::coordinator::is_internal;
 use kafka::era::Release;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, TopicPartition};
-use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -37,7 +37,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "KIP-98",
     excused: "the property does not apply to: data losses that the settings allow; offsets of groups whose \
-         members also commit outside transactions; records and offsets of a deleted topic; expired offsets",
+         members also commit outside transactions; records and offsets of a deleted topic; expired offsets; \
+         offsets after records of __consumer_offsets or __transaction_state were lost or deleted",
 };
 
 pub(in crate::observers::checkers) fn finish(
@@ -66,19 +67,27 @@ pub(in crate::observers::checkers) fn finish(
     }
     // Check the offsets that were committed in transactions only if no consumer has committed offsets outside a
     // transaction. A non-transactional commit may have overwritten a transactional one.
-    if consumed.commits == 0 && consumed.failed_commits.is_empty() && !has_lost_anything(history) {
+    if consumed.commits == 0
+        && consumed.failed_commits.is_empty()
+        && incomplete_internal_partition(history).is_none()
+    {
         offsets(history, clocks, context);
     }
 }
 
-/// Returns whether `__transaction_state` or `__consumer_offsets` has lost, or may have lost, records.
-pub(super) fn has_lost_anything(history: &History) -> bool {
-    let mut own = history.committed_logs().filter(|committed_log| {
-        [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&committed_log.partition.topic.name())
+/// Returns a partition of `__transaction_state` or `__consumer_offsets` that has lost, or may have lost, records. Records
+/// that retention or DeleteRecords has removed count as lost, because a new coordinator cannot load them.
+pub(in crate::observers::checkers) fn incomplete_internal_partition(
+    history: &History,
+) -> Option<TopicPartition> {
+    let incomplete = history.committed_logs().find(|committed_log| {
+        is_internal(committed_log.partition.topic.name())
+            && (!committed_log.lost.is_empty()
+                || committed_log.declared().is_some()
+                || committed_log.is_made_anew
+                || committed_log.deleted > Offset::ZERO)
     });
-    own.any(|committed_log| {
-        !committed_log.lost.is_empty() || committed_log.declared().is_some() || committed_log.is_made_anew
-    })
+    incomplete.map(|committed_log| committed_log.partition)
 }
 
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
