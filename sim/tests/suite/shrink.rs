@@ -164,6 +164,20 @@ fn shrinks(name: &str, release: &str) {
 }
 
 #[test]
+fn a_shrinker_that_is_stopped_early_writes_a_file_that_runs_to_its_end() {
+    let ready = read(
+        r#"{ "title": "A wait that times out", "verdicts": { "3.9": { "loses": ["m1"], "by": "power-loss" } },
+        "cluster": { "brokers": 1, "topics": { "t": {} } },
+        "steps": [{ "run_until": { "not": { "alive": "broker-0" }, "within": "1s" }, "allow_no_effect": true },
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "power_off": "broker-0" }, { "run_for": "20s" }, { "restart": "broker-0" }, { "run_for": "5s" }] }"#,
+    );
+    let shrunk = order(&Case::of(ready.scenario(), &ready.eras[0], 0), 0);
+    assert!(write(&shrunk.scenario).contains("run_until"), "nothing is removed without tries");
+    assert!(!shrunk.scenario.verdicts.0.is_empty());
+}
+
+#[test]
 fn a_truncation_shrinks() {
     shrinks("truncation/high-watermark.json", "0.10.2");
 }

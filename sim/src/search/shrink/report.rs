@@ -43,6 +43,12 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     if let Ok(slice) = slice(&case, &bench.failure, &all) {
         label(&mut scenario, &slice, release);
     }
+    // A shrinker that was stopped early can leave waits that time out, which would end a run of the file.
+    if verdict(&scenario, release, case.seed).is_none() {
+        for step in scenario.steps.iter_mut().filter(|step| matches!(step, Step::RunUntil(_))) {
+            *step = Step::MayMiss(Box::new(step.clone()));
+        }
+    }
     words(&mut scenario, &bench.failure, &bench.reason, release);
     let mut scenario = written_down(&scenario, release, bench.executor);
     let verdicts = verdicts(&scenario, release, bench.executor);
