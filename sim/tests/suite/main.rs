@@ -72,6 +72,7 @@ mod plan_sweep;
 mod planted;
 #[path = "../probe/mod.rs"]
 mod probe;
+mod random;
 mod record_steps;
 mod reference;
 mod reference_pages;
@@ -88,6 +89,7 @@ mod shrink;
 #[path = "../size/mod.rs"]
 mod size;
 mod slow_link;
+mod spliced;
 #[cfg(feature = "proptest")]
 mod strategies;
 mod summaries;

@@ -9,10 +9,9 @@
 //! TRIAL_VARIANTS=0..50000 cargo test --workspace --all-features --test suite varied_scenarios -- --nocapture
 //! ```
 
-use crate::json_files;
+use crate::random::Random;
+use crate::{json_files, size};
 use kafka::time::Micros;
-use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -35,18 +34,6 @@ const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes
 
 /// The top-level keys of a scenario file that affect what happens in a run.
 const KEPT: [&str; 4] = ["cluster", "steps", "rules", "in_force"];
-
-struct Random(ChaCha8Rng);
-
-impl Random {
-    fn below(&mut self, count: usize) -> usize {
-        (self.0.next_u64() % count as u64) as usize
-    }
-
-    fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
-        &all[self.below(all.len())]
-    }
-}
 
 /// The location of a JSON value in a scenario file.
 struct Place {
@@ -124,7 +111,7 @@ impl Corpus {
     /// Picks one of the repository's scenario files and makes one to three random changes to it. The returned scenario
     /// runs in a single Kafka release, and does not fail if one of its steps has no effect.
     fn variant(&self, number: u64) -> Value {
-        let random = &mut Random(ChaCha8Rng::seed_from_u64(number));
+        let random = &mut Random::new(number);
         let original = random.one_of(&self.files);
         let own_releases = releases_of(original);
         let releases = if random.below(3) == 0 { &self.releases } else { &own_releases };
@@ -206,15 +193,9 @@ fn accept_and_run(text: &str, number: u64) -> bool {
     true
 }
 
-fn wanted_variants() -> Range<u64> {
-    let Ok(text) = std::env::var("TRIAL_VARIANTS") else { return USUAL_VARIANTS };
-    let range = text.split_once("..").and_then(|(first, end)| Some(first.parse().ok()?..end.parse().ok()?));
-    range.expect("TRIAL_VARIANTS is a range, such as 0..50000")
-}
-
 #[test]
 fn no_variant_of_a_scenario_panics() {
-    let (corpus, variants) = (Corpus::read(), wanted_variants());
+    let (corpus, variants) = (Corpus::read(), size::seeds("TRIAL_VARIANTS", USUAL_VARIANTS));
     let (mut accepted, mut panicked) = (0, Vec::new());
     for number in variants.clone() {
         let text = format!("{:#}", corpus.variant(number));
