@@ -90,3 +90,19 @@ fn damage_that_only_a_second_restart_finds_explains_a_loss() {
         assert_eq!(result.verdict.loses, ["m1"]);
     }
 }
+
+#[test]
+fn an_input_record_that_is_deleted_after_its_transaction_was_aborted_needs_no_output() {
+    assert_holds(
+        r#"{ "title": "A deleted input", "verdicts": { "3.9": "holds", "4.4": "holds" },
+        "cluster": { "brokers": 1, "topics": { "in": {}, "out": { "cleanup.policy": "compact" } },
+        "settings": { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 },
+        "clients": { "producer-1": {}, "producer-2": { "transactional.id": "a" },
+            "consumer-1": { "group.id": "g", "enable.auto.commit": false, "auto.offset.reset": "earliest" } } },
+        "steps": [{ "transform": { "by": { "consumer-1": "producer-2" }, "from": "in", "to": "out-0" } },
+        { "produce": { "to": "in-0", "value": "keyless", "by": "producer-1" } },
+        { "run_until": { "failed": "keyless'" } }, { "delete_records": { "of": "in-0", "before": 1 } },
+        { "run_for": "3s" }, { "produce": { "to": "in-0", "key": "k", "value": "m2", "by": "producer-1" } },
+        { "run_until": { "committed": { "group": "g", "of": "in-0", "is": 2 } } }] }"#,
+    );
+}

@@ -71,7 +71,7 @@ pub(in crate::observers::checkers) fn on_read<'a>(
         let line = format!(
             "{reader} uses read_committed and received record {record} (offset {offset} of {partition}), but \
              {transaction_outcome}.",
-            record = send.name()
+            record = send.called_at(offset)
         );
         context.find(&INFO, committed_log, offset, || vec![line]);
     }
@@ -85,7 +85,8 @@ pub(in crate::observers::checkers) fn finish(written: &Written, context: &mut Co
             let Some(send) = unwanted(*partition, batch, ledger) else { continue };
             let transaction_outcome =
                 ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
-            let (name, offset) = (send.name(), batch.header.base_offset);
+            let offset = batch.header.base_offset;
+            let name = send.called_at(offset);
             let line = format!(
                 "record {name} (offset {offset} of {partition}) is committed by the transaction marker at \
                  offset {marker}, but {transaction_outcome}."

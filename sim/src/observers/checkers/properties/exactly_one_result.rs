@@ -32,7 +32,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98",
     excused: "this property is not checked if __transaction_state or __consumer_offsets lost data. An output \
          record may be missing if it was lost, deleted or compacted, if its partition has no leader, or if \
-         the input topic was deleted",
+         the input record or its topic was deleted or compacted",
 };
 
 /// The copies of one output record that a consume-transform-produce application has written. Records count as copies if
@@ -58,7 +58,9 @@ pub(in crate::observers::checkers) fn finish(
     for ((topic, value), inputs) in all.iter() {
         let Results { committed, open } =
             results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
-        let is_done = |input: &&Input| committed_offset(input, history, nodes) > Some(input.offset);
+        let is_done = |input: &&Input| {
+            committed_offset(input, history, nodes) > Some(input.offset) && !is_removed(input, history)
+        };
         let deleted = context.ledger.transactions.deleted_inputs.get(&(*topic, value.clone()));
         let last = inputs.last().or_else(|| deleted?.last().map(|(_, input)| input));
         if let (Some((output_partition, output_offset)), Some(Input { partition, offset, .. })) =
@@ -105,6 +107,17 @@ fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
         }
     }
     all
+}
+
+/// Returns whether retention, compaction or DeleteRecords has removed an input record. An application that has aborted
+/// the record's transaction may then be unable to read the record again.
+fn is_removed(input: &Input, history: &History) -> bool {
+    let at_offset = (input.offset, 0)..=(input.offset, u32::MAX);
+    history.get(input.partition).is_some_and(|committed_log| input.offset < committed_log.deleted)
+        || history
+            .cleanups
+            .get(input.partition)
+            .is_some_and(|cleanup| cleanup.compacted.range(at_offset).next().is_some())
 }
 
 /// Returns whether the partition has a leader that has every record that was ever committed.

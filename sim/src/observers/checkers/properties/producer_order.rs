@@ -56,8 +56,11 @@ pub(in crate::observers::checkers) fn on_delivery(
         if in_order || !are_in_one_log(other, *send, committed_log, context) {
             continue;
         }
-        let (earlier, later) = if is_earlier { (other, *send) } else { (*send, other) };
-        let name = |send| context.ledger.get(send).map_or("a record".into(), |entry| entry.name());
+        let (earlier, later) = ((other, at), (*send, *offset));
+        let (earlier, later) = if is_earlier { (earlier, later) } else { (later, earlier) };
+        let name = |(send, offset)| {
+            context.ledger.get(send).map_or("a record".into(), |entry| entry.called_at(offset))
+        };
         let (earlier_record, later_record) = (name(earlier), name(later));
         let producer = context.nodes.name(node).to_owned();
         context.find(&INFO, committed_log, *offset, || {
