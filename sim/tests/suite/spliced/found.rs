@@ -106,3 +106,17 @@ fn an_input_record_that_is_deleted_after_its_transaction_was_aborted_needs_no_ou
         { "run_until": { "committed": { "group": "g", "of": "in-0", "is": 2 } } }] }"#,
     );
 }
+
+#[test]
+fn the_end_offset_may_be_lower_long_after_an_allowed_loss() {
+    let text = r#"{ "title": "An end offset after a loss", "verdicts": { "3.9": "holds", "4.4": "holds" },
+        "cluster": { "brokers": 1, "topics": { "t": {} } },
+        "steps": [{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "consume": { "from": "t-0", "start": "latest" } }, { "run_for": "1s" }, { "kill": "consumer-1" },
+        { "power_off": "broker-0" }, { "run_for": "20s" }, { "restart": "broker-0" }, { "run_for": "20s" },
+        { "restart": "consumer-1" }, { "consume": { "from": "t-0", "start": "latest" } }, { "run_for": "1s" }] }"#;
+    for result in results(text) {
+        assert_eq!(result.violations, []);
+        assert_eq!(result.verdict.loses, ["m1"]);
+    }
+}

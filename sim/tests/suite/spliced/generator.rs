@@ -157,7 +157,7 @@ fn restarts(file: &Value, random: &mut Random) -> Vec<Value> {
     let directories = file["cluster"]["settings"]["log.dirs"].as_str();
     let mut steps = vec![json!({ "release": "all" }), json!({ "run_for": "5s" })];
     for broker in brokers {
-        steps.push(json!({ *random.one_of(&["kill", "shutdown"]): broker }));
+        steps.push(json!({ *random.one_of(&["kill", "kill", "shutdown", "shutdown", "power_off"]): broker }));
         steps.push(json!({ "run_until": { "not": { "alive": broker }, "within": "5s" } }));
         steps.push(json!({ "disk": { "at": broker, "fault": "repaired" } }));
         for directory in directories.into_iter().flat_map(|list| list.split(',')) {

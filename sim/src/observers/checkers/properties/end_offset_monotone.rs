@@ -3,7 +3,7 @@
 //! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
+use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog, Declared, Seen};
 use crate::observers::checkers::memory::history::History;
 use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
@@ -104,7 +104,12 @@ pub(in crate::observers::checkers) fn check(
     else {
         return;
     };
+    // An allowed loss still explains the lower offset when the replicas have long recovered.
+    let is_allowed_loss = |(old, declared): &(Committed, Option<Declared>)| {
+        declared.is_some() && offset <= old.batch.last_offset && old.batch.base_offset < earlier_offset
+    };
     if offset >= earlier_offset
+        || committed_log.lost.iter().any(is_allowed_loss)
         || committed_log.unclean.is_some()
         || committed_log.declared_at(offset).is_some()
     {
