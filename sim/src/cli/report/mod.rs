@@ -77,7 +77,7 @@ pub struct Report {
     #[command(flatten)]
     settings: Settings,
     /// Run each incident with every seed from A up to, but not including, B.
-    #[arg(long, value_name = "A..B", default_value = "1..3", allow_hyphen_values = true, value_parser = seeds)]
+    #[arg(long, value_name = "A..B", default_value = "1..4", allow_hyphen_values = true, value_parser = seeds)]
     seeds: Range<u64>,
     /// The number of threads, which does not affect the report.
     #[command(flatten)]
