@@ -22,6 +22,10 @@ const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
 /// The releases in which `DynamicBrokerConfig` is Java code, which prints a set differently from Scala.
 const PRINTS_JAVA_SETS: &[(Release, Release)] = &[(Release::new(4, 3, 0), Release::NEXT)];
 
+/// The releases in which APPEND adds an element that the list already has, and in which APPEND and SUBTRACT on a
+/// setting that is no list are an invalid request.
+const OLD_LIST_OPERATIONS: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 3, 0))];
+
 /// Configuration changes by name. A value of `None` deletes the setting.
 pub(crate) type Changes = BTreeMap<String, Option<String>>;
 
@@ -98,7 +102,8 @@ impl ConfigAlteration {
                 ConfigOperation::Append(added) => {
                     let list = list(name, operation)?;
                     let mut seen: BTreeSet<&str> = elements(&list).collect();
-                    let added = operands(added).filter(|element| seen.insert(*element));
+                    let keeps_repeats = era.release.is_in(OLD_LIST_OPERATIONS);
+                    let added = operands(added).filter(|element| keeps_repeats || seen.insert(*element));
                     Some(elements(&list).chain(added).collect::<Vec<_>>().join(","))
                 }
                 ConfigOperation::Subtract(removed) => {
@@ -145,7 +150,8 @@ pub(crate) fn check_operation(
         Some(_) => format!("Config value {verb} is not allowed for config key: {name}"),
         None => format!("Unknown config name: {name}"),
     };
-    refuse(KafkaError::InvalidConfig, message)
+    let is_invalid_request = definition.is_some() && release.is_in(OLD_LIST_OPERATIONS);
+    refuse(if is_invalid_request { KafkaError::InvalidRequest } else { KafkaError::InvalidConfig }, message)
 }
 
 /// Returns the elements of a stored list. As in Kafka, spaces are part of an element here.

@@ -12,7 +12,8 @@
 //! Left out: `--if-not-exists` and `--disable-rack-aware`.
 //!
 //! From 3.0 on Kafka's tool sends a request to a broker, and that broker takes the same steps. For a real client's
-//! request, the broker validates the settings last, and from 3.1 on rejects a topic that is marked for deletion.
+//! request, the broker validates the settings last from 2.7 on, and rejects a topic that is marked for deletion from 3.1
+//! on.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
@@ -37,6 +38,9 @@ use std::sync::Arc;
 
 /// The releases in which a broker does not create a topic that is marked for deletion.
 const CHECKS_DELETION_MARK: &[(Release, Release)] = &[(Release::new(3, 1, 0), Release::NEXT)];
+
+/// The releases in which a broker validates the settings of a CreateTopics request before it places the replicas.
+const VALIDATES_SETTINGS_FIRST: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 7, 0))];
 
 /// The state of a running command that creates a topic.
 #[derive(Clone, Debug)]
@@ -82,7 +86,7 @@ impl CreateTopic {
     pub(crate) fn proceed(&mut self, outcome: Outcome, era: &Era, entropy: &mut dyn Entropy) -> Step {
         match &mut self.stage {
             Stage::Begin => {
-                if self.of_request.is_none() {
+                if self.of_request.is_none() || era.release.is_in(VALIDATES_SETTINGS_FIRST) {
                     validate_settings(&self.settings, era)?;
                 }
                 match &self.placement {

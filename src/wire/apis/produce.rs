@@ -37,6 +37,8 @@ const CHECKS_BATCHES_WHEN_PARSING: &[(Release, Release)] =
     &[(Release::new_0(11, 0, 0), Release::new(2, 1, 1))];
 /// The releases that refuse a request with the batches of several transactional producers.
 const CHECKS_SINGLE_PRODUCER: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
+/// The releases whose error message for a batch repeats its first three record errors.
+const SHOWS_FIRST_RECORD_ERRORS: &[(Release, Release)] = &[(Release::new(3, 2, 0), Release::NEXT)];
 /// The releases that send NOT_LEADER_OR_FOLLOWER instead of KAFKA_STORAGE_ERROR up to Produce version 3.
 const HIDES_STORAGE_ERROR: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 8, 0))];
 
@@ -143,7 +145,7 @@ fn respond(
             let result = response.result_of(outcome);
             let explanation = match (result, unmet.get(&partition)) {
                 (Err(error), Some(unmet)) => {
-                    record_errors(error, *unmet, &records, partition, &mut errors_left)
+                    record_errors(error, *unmet, &records, partition, context.release, &mut errors_left)
                 }
                 // An error that the log itself has found comes with the log start offset.
                 (Err(error), None) if log_start_offset.is_none() => {
@@ -175,6 +177,7 @@ fn record_errors(
     unmet: RecordRequirements,
     set: &RecordSet,
     partition: TopicPartition,
+    release: Release,
     left: &mut usize,
 ) -> Struct {
     let describe = |(index, record, defect): (i32, Record, RecordDefect)| {
@@ -204,6 +207,8 @@ fn record_errors(
     *left -= listed.len();
     let message = if error == ErrorCode::INVALID_TIMESTAMP {
         "One or more records have been rejected due to invalid timestamp".to_owned()
+    } else if !release.is_in(SHOWS_FIRST_RECORD_ERRORS) {
+        "One or more records have been rejected".to_owned()
     } else {
         let show = |(index, message): &(i32, String)| {
             format!("RecordError(batchIndex={index}, message='{message}')")
