@@ -334,7 +334,7 @@ fn every_bad_call_gets_one_error() {
         ("a new file over an old one", &["new", "x"]),
         ("a new file below a file", &["new", "x.json/y"]),
         ("a new file about an unknown incident", &["new", "y", "--incident", "broker-kiled"]),
-        ("a new file with one broker", &["new", "y", "--brokers", "1"]),
+        ("a new file without brokers", &["new", "y", "--brokers", "0"]),
         ("a misspelt story name", &["run", "truncation/high-watermrk"]),
         ("a question about something else", &["course", "kubernetes"]),
         ("help on an unknown command", &["help", "rum"]),

@@ -279,6 +279,9 @@ fn a_limit_of_trial_is_not_blamed_on_kafka() {
     new(&[("c", "\nheartbeat.interval.ms=0")], "--consumer-properties c")
         .1
         .says(2, &["c:2: Trial cannot simulate"]);
+    new(&[("t", &topic("a", "0", "segment.bytes=1000"))], "--topics t")
+        .1
+        .says(2, &["t:1", "yours with --era"]);
     new(&[("s1", "min.insync.replicas=2 # two")], "").1.says(2, &["s1:1", "a comment after a value"]);
     new(&[("s1", "min.insync.replicas=\"2\"")], "").1.says(2, &["s1:1", "the quotes"]);
 }

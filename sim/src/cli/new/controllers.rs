@@ -30,7 +30,12 @@ pub(super) fn add(
     match control_plane {
         Some(ControlPlane::Kraft) => add_separate(cluster, servers, brokers, importer)?,
         Some(ControlPlane::Combined) => add_combined(cluster, servers, brokers, &mut importer.notes),
-        Some(ControlPlane::Zookeeper) | None => return Ok(()),
+        Some(ControlPlane::Zookeeper) | None => {
+            if let Some((_, place)) = &input.metadata_version {
+                importer.notes.at(place, "metadataVersion is not copied, because the cluster uses ZooKeeper");
+            }
+            return Ok(());
+        }
     }
     cluster["controller"] = json!("kraft");
     add_features(cluster, input, servers, importer);

@@ -5,6 +5,7 @@
 
 use super::notes::Notes;
 use crate::cli::properties::{Place, Property};
+use crate::scenarios::eras::can_run;
 use crate::scenarios::given::check;
 use crate::scenarios::problem::Problem;
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig};
@@ -86,7 +87,7 @@ impl Importer {
             }
         }
         while let Some((era, error)) = self.first_error(&copied, kind) {
-            self.drop_or_refuse(&mut copied, &era, error)?;
+            self.drop_or_refuse(&mut copied, (kind, &era), error)?;
         }
         for property in &copied {
             self.origins.entry(property.name.clone()).or_insert_with(|| property.place.clone());
@@ -152,7 +153,7 @@ impl Importer {
     fn drop_or_refuse(
         &mut self,
         copied: &mut Vec<Property>,
-        era: &Era,
+        (kind, era): (ConfigKind, &Era),
         error: ConfigError,
     ) -> Result<(), Problem> {
         let own = copied.iter().position(|it| it.name == error.name);
@@ -171,7 +172,15 @@ impl Importer {
                     .at(&dropped.place, format!("{name} is not copied: Trial simulates only {expected}"));
             }
             (ConfigProblem::BadValue { expected, .. }, Some(index)) => {
-                return Err(rejected(&copied[index], &format!("Kafka {era}"), expected));
+                let problem = rejected(&copied[index], &format!("Kafka {era}"), expected);
+                let alone = [(error.name.clone(), copied[index].value.clone())];
+                let is_valid = |era: &Era| check(kind, era, &alone).is_ok();
+                let depends_on_release =
+                    !is_valid(era) && can_run().any(|release| is_valid(&Era::of(release)));
+                return Err(match depends_on_release {
+                    true => problem.help("other releases accept the value; give yours with --era"),
+                    false => problem,
+                });
             }
             // The user's setting does not fit the default of another one, which the error is about.
             _ => {

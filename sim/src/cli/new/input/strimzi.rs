@@ -172,7 +172,7 @@ fn add_cluster(
                 .place
                 .problem("the `KafkaNodePool` resources of this cluster are missing, and with them its nodes")
                 .help(
-                    "give them in the same file, or with another --server-properties: \
+                    "give those whose label strimzi.io/cluster has this cluster's name, in this file or another: \
                  `kubectl get kafka,kafkanodepool -o yaml` prints both",
                 )
         })?;

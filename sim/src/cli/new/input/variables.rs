@@ -112,7 +112,7 @@ pub(super) fn parse(source: &Source, outer: &Values, notes: &mut Notes) -> Vec<P
             after
         } else {
             let (line, after) = rest.split_once('\n').unwrap_or((rest, ""));
-            let is_empty = matches!(line.trim(), "" | "\\") || line.trim().starts_with('#');
+            let is_empty = matches!(line.trim(), "" | "\\" | "," | ";") || line.trim().starts_with('#');
             match line.find(" -e ").or(line.find(" --env")).filter(|start| *start > 0 && !is_empty) {
                 Some(start) => &rest[start..],
                 None if is_empty => after,
