@@ -14,11 +14,15 @@
 
 mod load;
 mod ownership;
+mod revisions;
 mod write_queue;
 
 pub use crate::common::is_internal;
 pub(crate) use load::{BYTES_PER_STEP, Load, LoadSummary, NEXT_STEP, SMALL_PARTITION};
 pub(crate) use ownership::{LoadState, OwnedPartitions};
+pub(crate) use revisions::RevisedMap;
+#[doc(hidden)]
+pub use revisions::Revisions;
 pub(crate) use write_queue::WriteQueue;
 
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};

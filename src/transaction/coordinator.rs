@@ -15,7 +15,8 @@ use super::timers::Task;
 use super::{TRANSACTION_STATE_TOPIC, requests};
 use crate::config::BrokerConfig;
 use crate::coordinator::{
-    LoadState, OwnedPartitions, Requester, Store, WriteQueue, is_valid_id, partition_for,
+    LoadState, OwnedPartitions, Requester, RevisedMap, Revisions, Store, WriteQueue, is_valid_id,
+    partition_for,
 };
 use crate::era::{Era, Release, ReleaseRange};
 use crate::error::KafkaError;
@@ -77,7 +78,7 @@ pub struct TransactionCoordinator {
     /// The cluster's `transaction.version`.
     pub(super) transaction_version: i16,
     pub(super) owned: OwnedPartitions<LeaderEpoch>,
-    pub(super) ids: BTreeMap<Name, TransactionMetadata>,
+    pub(super) ids: RevisedMap<TransactionMetadata>,
     /// The transaction markers that partition leaders have not acknowledged yet.
     pub markers: Markers,
     writes: WriteQueue<Pending>,
@@ -99,7 +100,7 @@ impl TransactionCoordinator {
             config: Arc::clone(config),
             era: Arc::clone(era),
             owned: OwnedPartitions::new(),
-            ids: BTreeMap::new(),
+            ids: RevisedMap::default(),
             markers: Markers::default(),
             writes: WriteQueue::new(),
             failed_completions: Vec::new(),
@@ -127,6 +128,14 @@ impl TransactionCoordinator {
     /// Returns the transactional ids that this coordinator owns and their metadata, sorted by id.
     pub fn transactions(&self) -> impl Iterator<Item = (&Arc<str>, &TransactionMetadata)> {
         self.ids.iter()
+    }
+
+    /// Returns the order in which the transactional ids were last changed.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn revisions(&self) -> &Revisions {
+        self.ids.revisions()
     }
 
     /// Returns the metadata of a transactional id, if this coordinator owns the id.

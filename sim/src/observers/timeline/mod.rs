@@ -359,6 +359,7 @@ impl Timeline {
                 isr: state.isr.iter().filter_map(node).collect(),
                 assigned: plane.assignment(of).iter().filter_map(node).collect(),
             });
+            self.details.coordinators.leader_changes += u64::from(!is_own(of));
             if agreed.is_some() || self.agreed.contains_key(&of) {
                 has_changed |= self.agreed.entry(of).or_default().set(event, agreed);
             }

@@ -4,13 +4,14 @@
 //! leads the coordinator's partition in the cluster metadata counts.
 
 use crate::base::facts::EventId;
-use crate::base::nodes::Nodes;
+use crate::base::nodes::{Nodes, Process};
 use crate::observers::timeline::Series;
 use kafka::broker::Broker;
+use kafka::coordinator::Revisions;
 use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::transaction::metadata::TransitMetadata;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The history of a coordinator and its state, by group id or transactional id. `None` while no broker has the state.
@@ -32,18 +33,30 @@ pub(crate) struct Coordinators {
     /// The committed offsets of each group. An offset that has expired or was lost is `None`.
     pub committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Series<Option<Offset>>>>,
     pub transactions: Coordinated<TransitMetadata>,
+    /// The number of times that a partition of an internal topic may have changed its leader.
+    pub(in crate::observers::timeline) leader_changes: u64,
+    readings: BTreeMap<NodeId, Reading>,
+}
+
+/// What a broker's coordinators were last read at.
+#[derive(Copy, Clone, Debug)]
+struct Reading {
+    /// The broker's incarnation unless it was down, and [`Coordinators::leader_changes`]. If one of them has changed
+    /// since, everything is read again.
+    basis: (Option<u32>, u64),
+    /// The version of the group coordinator's groups, and the revision of the transaction coordinator.
+    groups: u64,
+    transactions: u64,
 }
 
 /// Returns the groups that a broker coordinates.
 pub(super) fn groups_of<'a>(broker: &'a Broker, nodes: &'a Nodes) -> impl Iterator<Item = &'a Group> {
+    broker.groups().groups().filter(move |group| coordinates(broker, &group.name, nodes))
+}
+
+fn coordinates(broker: &Broker, group: &str, nodes: &Nodes) -> bool {
     let groups = broker.groups();
-    groups.groups().filter(move |group| {
-        leads(
-            broker,
-            TopicPartition { topic: groups.topic(), partition: groups.partition_of(&group.name) },
-            nodes,
-        )
-    })
+    leads(broker, TopicPartition { topic: groups.topic(), partition: groups.partition_of(group) }, nodes)
 }
 
 /// Returns the transactional ids that a broker coordinates, each with its state.
@@ -64,41 +77,80 @@ fn leads(broker: &Broker, partition: TopicPartition, nodes: &Nodes) -> bool {
 }
 
 impl Coordinators {
+    /// Records the groups and transactions that the coordinators of `node` have changed.
     pub(super) fn record(&mut self, event: EventId, node: NodeId, nodes: &Nodes) {
-        let broker = nodes.broker(node);
-        let mut groups = BTreeMap::new();
-        for group in broker.into_iter().flat_map(|broker| groups_of(broker, nodes)) {
-            let members = group.members.iter().map(|member| (Arc::clone(&member.id), member.joins.is_some()));
-            let state = group.state.name(&nodes.slot(node).era);
-            groups.insert(
-                &group.name,
-                GroupState { state, generation: group.generation, members: members.collect() },
-            );
-            let committed = self.committed.entry(Arc::clone(&group.name)).or_default();
-            group.offsets.keys().for_each(|partition| _ = committed.entry(*partition).or_default());
-            for (partition, series) in committed {
-                series.set(event, group.offsets.get(partition).map(|record| record.committed.offset));
-            }
+        let (slot, broker) = (nodes.slot(node), nodes.broker(node));
+        if !matches!(*slot.process, Process::Broker(_)) {
+            return;
         }
-        update(&mut self.groups, event, node, groups);
-        let transactions = broker.into_iter().flat_map(|broker| transactions_of(broker, nodes));
-        update(
-            &mut self.transactions,
-            event,
-            node,
-            transactions.map(|(id, now)| (id, now.clone())).collect(),
-        );
+        let groups = broker.map(|broker| broker.groups());
+        let transactions = broker.and_then(|broker| Some(broker.transactions()?.revisions()));
+        let now = Reading {
+            basis: (broker.map(|_| slot.life), self.leader_changes),
+            groups: groups.map_or(0, |groups| groups.groups_version()),
+            transactions: transactions.map_or(0, Revisions::latest),
+        };
+        let before = self.readings.insert(node, now).filter(|before| before.basis == now.basis);
+        let recent =
+            groups.zip(before).and_then(|(groups, before)| groups.groups_changed_since(before.groups));
+        let names: BTreeSet<Arc<str>> = match recent {
+            Some(recent) => recent.into_iter().cloned().collect(),
+            None => {
+                let own = groups.into_iter().flat_map(|groups| groups.groups()).map(|group| &group.name);
+                own.chain(self.groups.keys()).cloned().collect()
+            }
+        };
+        for name in names {
+            let own = broker.filter(|broker| coordinates(broker, &name, nodes));
+            let group = own.and_then(|broker| broker.groups().group(&name));
+            let state = group.map(|group| {
+                self.record_offsets(event, group);
+                let members =
+                    group.members.iter().map(|member| (Arc::clone(&member.id), member.joins.is_some()));
+                GroupState {
+                    state: group.state.name(&slot.era),
+                    generation: group.generation,
+                    members: members.collect(),
+                }
+            });
+            update(&mut self.groups, (event, node), name, state);
+        }
+        for id in to_read(&self.transactions, transactions, before.map(|before| before.transactions)) {
+            let state = broker.and_then(|broker| {
+                let own = broker.transactions().filter(|own| leads(broker, own.partition_of(&id), nodes));
+                Some(own?.transaction(&id)?.now.clone())
+            });
+            update(&mut self.transactions, (event, node), id, state);
+        }
+    }
+
+    fn record_offsets(&mut self, event: EventId, group: &Group) {
+        let committed = self.committed.entry(Arc::clone(&group.name)).or_default();
+        group.offsets.keys().for_each(|partition| _ = committed.entry(*partition).or_default());
+        for (partition, series) in committed {
+            series.set(event, group.offsets.get(partition).map(|record| record.committed.offset));
+        }
     }
 }
 
-/// Records the states that `node` has now, and ends those that it no longer has.
-fn update<T: PartialEq>(all: &mut Coordinated<T>, event: EventId, node: NodeId, now: BTreeMap<&Arc<str>, T>) {
-    for (id, series) in all.iter_mut() {
-        if matches!(series.0.last(), Some((_, Some((at, _)))) if *at == node) && !now.contains_key(id) {
-            series.set(event, None);
-        }
-    }
-    for (id, state) in now {
-        all.entry(Arc::clone(id)).or_default().set(event, Some((node, state)));
+/// Returns the ids that a coordinator has changed since a revision. Without a revision, returns all ids that it or the
+/// timeline has.
+fn to_read<T>(all: &Coordinated<T>, revisions: Option<&Revisions>, since: Option<u64>) -> BTreeSet<Arc<str>> {
+    let changed = revisions.into_iter().flat_map(|revisions| revisions.since(since.unwrap_or(0)));
+    changed.chain(since.is_none().then(|| all.keys()).into_iter().flatten()).cloned().collect()
+}
+
+/// Records the state that `node` has for an id now. Without a state, ends the one that `node` had.
+fn update<T: PartialEq>(
+    all: &mut Coordinated<T>,
+    (event, node): (EventId, NodeId),
+    id: Arc<str>,
+    state: Option<T>,
+) {
+    let had_state = || {
+        all.get(&id).is_some_and(|series| matches!(series.0.last(), Some((_, Some((at, _)))) if *at == node))
+    };
+    if state.is_some() || had_state() {
+        all.entry(id).or_default().set(event, state.map(|state| (node, state)));
     }
 }
