@@ -75,11 +75,10 @@ impl RaftClient {
         if let (Some(id), Some(batches)) = (log.latest_snapshot(), snapshot.flatten()) {
             self.voters.apply_batch(Offset(id.offset.0 - 1), &batches[0]);
         }
-        let mut next = log.log().start_offset();
-        while let Ok(batches) = log.read(next, log.end().offset, disk)
-            && let Some(last) = batches.last()
+        for control in
+            log.log().batches_from(log.log().start_offset()).iter().filter(|batch| batch.is_control)
         {
-            next = last.header.next_offset();
+            let Ok(batches) = log.read(control.base_offset, control.last_offset + 1, disk) else { break };
             for batch in &batches {
                 self.voters.apply_batch(batch.header.base_offset, batch);
             }
