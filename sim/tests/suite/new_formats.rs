@@ -175,3 +175,31 @@ fn a_file_from_which_nothing_is_understood_is_refused() {
         .1
         .says(2, &["p has no settings"]);
 }
+
+#[test]
+fn every_variable_of_a_docker_command_is_read() {
+    for command in [
+        "docker run --env KAFKA_MIN_INSYNC_REPLICAS=2 -e KAFKA_NUM_PARTITIONS=4 apache/kafka",
+        "docker run --env=KAFKA_MIN_INSYNC_REPLICAS=2 --env KAFKA_NUM_PARTITIONS=4 apache/kafka",
+        "docker run -e TZ -e KAFKA_MIN_INSYNC_REPLICAS=2 -e KAFKA_NUM_PARTITIONS=4 apache/kafka",
+    ] {
+        let (folder, ran) = new(&[("s1", command)], "");
+        ran.says(0, &[]);
+        let settings = &cluster(&folder)["settings"];
+        assert_eq!([&settings["min.insync.replicas"], &settings["num.partitions"]], [2, 4], "{command}");
+    }
+}
+
+#[test]
+fn variables_that_bitnamis_image_ignores_for_a_mounted_file_are_refused() {
+    let compose = "services:\n  kafka:\n    image: bitnami/kafka:3.9\n    environment: [KAFKA_CFG_NODE_ID=1]\n    \
+        volumes: [./s.properties:/bitnami/kafka/config/server.properties]";
+    new(&[("s1", compose)], "").1.says(2, &["s1:5: Bitnami's image ignores the variables"]);
+}
+
+#[test]
+fn the_file_keeps_the_notes_for_the_report() {
+    let (folder, ran) = new(&[("s1", "num.partitions=2\nmin.insync.replicas=${MIN_ISR}")], "");
+    ran.says(0, &["min.insync.replicas"]);
+    assert!(folder.read("x.json").expect("the file exists").contains("\"Note: s1"));
+}

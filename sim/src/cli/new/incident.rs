@@ -22,6 +22,9 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use serde_json::{Value, json};
 
+/// The beginning of a line in the `about` of a file that holds a note of `trial new`. `trial report` repeats it.
+pub(in crate::cli) const NOTE: &str = "Note: ";
+
 /// The room that is left in a scenario file for its verdicts.
 const VERDICT_BYTES: u64 = 2_000;
 
@@ -63,6 +66,9 @@ pub(super) fn text(
         _ => with_traffic(incident, description)?,
     };
     value["$schema"] = schema.into();
+    if !description.notes.is_empty() && description.is_given {
+        value["about"] = description.notes.iter().map(|note| format!("{NOTE}{note}")).collect();
+    }
     let verdicts = description.eras.iter().map(|era| (era.to_string(), json!("holds")));
     value["verdicts"] = verdicts.collect::<serde_json::Map<_, _>>().into();
     let source = Source::of("the new scenario", &value.to_string());

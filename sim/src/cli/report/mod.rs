@@ -49,9 +49,6 @@ const MOST_SEEDS: u64 = 100;
 /// The end of the name of an incident that runs in the release of `--upgrade-to`.
 const AFTER_UPGRADE: &str = "-after-upgrade";
 
-/// The beginning of a line in the `about` of a file that the report repeats.
-const NOTE: &str = "Note: ";
-
 /// Run standard incidents against your cluster, and report what they cost its clients.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
@@ -223,8 +220,12 @@ fn read(arguments: &Report, out: &Out) -> Result<Input, Problem> {
     let file = validate(parsed, Some(&era), &[])?;
     let subject = Subject::of(&file, target.as_ref(), &arguments.settings.set)?;
     let upgraded = target.map(|target| subject.upgraded(&target)).transpose()?;
-    let own_notes =
-        ready.scenario().about.iter().filter_map(|line| line.strip_prefix(NOTE)).map(str::to_owned);
+    let own_notes = ready
+        .scenario()
+        .about
+        .iter()
+        .filter_map(|line| line.strip_prefix(super::new::NOTE))
+        .map(str::to_owned);
     Ok(Input { file, subject, upgraded, caveats: own_notes.chain(ready.notes()).collect() })
 }
 

@@ -12,7 +12,7 @@ use crate::scenarios::run::own_applications::{OwnApplications, is_traffic};
 use crate::scenarios::run::{first_era, started_cluster};
 use crate::scenarios::step::{Step, Workload};
 use crate::scenarios::validate::{ValidScenario, validate_with};
-use crate::scenarios::words::{Span, Table};
+use crate::scenarios::words::{Destination, Span, Table};
 use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, Release};
 use kafka::ids::TopicPartition;
@@ -104,7 +104,7 @@ impl Subject {
         let cluster = &self.own.cluster;
         let topics =
             cluster.topics.0.iter().filter(|(name, _)| !name.starts_with("__") && !outputs.contains(name));
-        let topics: Vec<&String> = topics.map(|(name, _)| name).collect();
+        let topics: Vec<_> = topics.map(|(name, _)| Destination(TopicPartition::any_of(name))).collect();
         if topics.is_empty() {
             return Err(Problem::new(format!("{file} has no `workload`, and no topic for one"))
                 .help("add a topic, or a `workload` step"));

@@ -123,19 +123,30 @@ impl Service {
     }
 
     /// Names the parts of a server's service that may change its settings, but that are not read.
-    fn note_unread(&self, notes: &mut Notes) {
+    ///
+    /// # Errors
+    /// If the image ignores the service's variables because of a mounted file.
+    fn note_unread(&self, notes: &mut Notes) -> Result<(), Problem> {
         if let Some(command) = self.at(&["command"]).or(self.at(&["entrypoint"])) {
             notes.at(&command.place, "settings that this command passes to Kafka are not read");
         }
         let target = |volume: &Yaml| volume.get("target").unwrap_or(volume).as_setting();
         for volume in self.items("volumes") {
-            if ["server.properties", "/mnt/shared/config"].iter().any(|name| target(volume).contains(name)) {
+            if target(volume).contains("/bitnami/kafka/config/server.properties") {
+                let problem =
+                    volume.place.problem("Bitnami's image ignores the variables if this file is mounted");
+                return Err(problem
+                    .help("give the mounted file with --server-properties, instead of the Compose file"));
+            }
+            let of_settings = ["server.properties", "/mnt/shared/config", "/bitnami/kafka/config"];
+            if of_settings.iter().any(|name| target(volume).contains(name)) {
                 notes.at(
                     &volume.place,
                     "the settings in this volume are not read; give them with --server-properties",
                 );
             }
         }
+        Ok(())
     }
 
     /// Returns the number of containers of the service.
@@ -186,7 +197,7 @@ pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Pro
         let count = if evidence == surest { service.replicas(&known, notes)? } else { 0 };
         if count > 0 {
             notes.append(own_notes);
-            service.note_unread(notes);
+            service.note_unread(notes)?;
             check_count(nodes.len() + count, &node.place)?;
             nodes.extend(std::iter::repeat_n(node, count));
         } else if evidence >= Evidence::ServerOfProfile {

@@ -204,6 +204,9 @@ pub(super) fn add_single_node(all: &mut Vec<Property>, image: Image<'_>, place: 
     if image.name == "confluent-local" || (image.owner.ends_with("apache") && !is_configured) {
         let single = [("process.roles", "broker,controller"), ("node.id", "1")];
         all.splice(..0, single.map(|(name, value)| Property::new(name, value, place)));
+        if image.name == "confluent-local" {
+            all.insert(0, Property::new("group.initial.rebalance.delay.ms", "0", place));
+        }
         *all = last_of_each_name(std::mem::take(all));
         add_sample(all, place, notes);
     }

@@ -148,7 +148,7 @@ fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Problem> {
     let text = plain_text(source);
     let is_variable = |line: &&str| {
         !line.trim_start().starts_with('#')
-            && (variables::assigns_kafka_variable(line) || line.contains(" -e KAFKA_"))
+            && (variables::assigns_kafka_variable(line) || variables::passes_kafka_variable(line))
     };
     let is_property = |line: &&str| starts_with_setting(line.trim_start());
     let properties = match text.lines().filter(is_variable).count() > text.lines().filter(is_property).count()

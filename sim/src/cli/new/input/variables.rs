@@ -52,9 +52,18 @@ fn without_blanks(text: &str) -> &str {
     text.trim_start_matches([' ', '\t'])
 }
 
+/// The options of `docker run` that are followed by a variable.
+const OPTIONS: [&str; 3] = [" -e ", " --env ", " --env="];
+
 /// Returns whether a line assigns a variable whose name starts with `KAFKA_`.
 pub(super) fn assigns_kafka_variable(line: &str) -> bool {
     Assignment::at_start_of(line).is_some_and(|assignment| assignment.name.starts_with("KAFKA_"))
+}
+
+/// Returns whether a command line has an option that assigns a variable whose name starts with `KAFKA_`.
+pub(super) fn passes_kafka_variable(line: &str) -> bool {
+    let mut options = OPTIONS.into_iter().flat_map(|option| line.match_indices(option));
+    options.any(|(start, _)| assigns_kafka_variable(&line[start..]))
 }
 
 /// Splits `text` at its closing quote. Returns `None` if the quote is not closed before the next Kafka variable.
@@ -113,7 +122,8 @@ pub(super) fn parse(source: &Source, outer: &Values, notes: &mut Notes) -> Vec<P
         } else {
             let (line, after) = rest.split_once('\n').unwrap_or((rest, ""));
             let is_empty = matches!(line.trim(), "" | "\\" | "," | ";") || line.trim().starts_with('#');
-            match line.find(" -e ").or(line.find(" --env")).filter(|start| *start > 0 && !is_empty) {
+            let options = OPTIONS.into_iter().flat_map(|option| line.match_indices(option));
+            match options.map(|(start, _)| start).filter(|start| *start > 0 && !is_empty).min() {
                 Some(start) => &rest[start..],
                 None if is_empty => after,
                 None => {
