@@ -13,8 +13,8 @@ const SHORTEST: Micros = Micros(1_000_000);
 /// The reason why a cluster cannot elect partition leaders.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum NoElection {
-    NoBroker,
-    NoZooKeeper,
+    BrokersDown,
+    ZooKeeperDown,
     /// No voter of the KRaft quorum can reach more than `connected` running voters, including itself.
     NoMajority {
         connected: usize,
@@ -27,11 +27,11 @@ impl NoElection {
     pub(super) fn of(context: Context<'_>) -> Option<NoElection> {
         let nodes = context.nodes;
         if !nodes.broker_nodes().any(|(_, node)| context.runs(node)) {
-            return Some(NoElection::NoBroker);
+            return Some(NoElection::BrokersDown);
         }
         if nodes.has_zookeeper() {
             let index = nodes.slots.iter().position(|slot| matches!(*slot.process, Process::ZooKeeper(_)))?;
-            return (!context.runs(NodeId(index as u16))).then_some(NoElection::NoZooKeeper);
+            return (!context.runs(NodeId(index as u16))).then_some(NoElection::ZooKeeperDown);
         }
         // Controllers can disagree about the voters. The quorum works if it has a majority in the view of any of them.
         let views = nodes.controllers().filter_map(|(node, _)| {
@@ -56,8 +56,8 @@ impl NoElection {
 impl fmt::Display for NoElection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            NoElection::NoBroker => f.write_str("no broker is running"),
-            NoElection::NoZooKeeper => f.write_str("ZooKeeper is not running, so no leader can be elected"),
+            NoElection::BrokersDown => f.write_str("no broker is running"),
+            NoElection::ZooKeeperDown => f.write_str("ZooKeeper is not running, so no leader can be elected"),
             NoElection::NoMajority { connected, voters } => write!(
                 f,
                 "the KRaft quorum has no majority ({connected} of {voters} voters, and it needs {}), so no leader can \

@@ -170,7 +170,7 @@ mod tests {
         };
         assert_eq!(skipped("early", 0..6), []);
         assert_eq!(skipped("late", 1..8), [(1..3, true), (5..7, false)]);
-        assert_eq!(skipped("late", 4..2), []);
+        assert_eq!(skipped("late", Range { start: 4, end: 2 }), []);
         assert_eq!(skipped("altered", 0..9), [(6..7, false), (8..9, false)]);
     }
 }

@@ -92,7 +92,7 @@ pub(in crate::observers::checkers) fn incomplete_internal_partition(
 
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
-    let mut sent: BTreeMap<&(Arc<str>, TopicPartition), Vec<(&Transaction, Offset)>> = BTreeMap::new();
+    let mut sent = BTreeMap::<_, Vec<(&Transaction, Offset)>>::new();
     for transaction in transactions.with_offsets() {
         for (key, offset) in &transaction.offsets {
             sent.entry(key).or_default().push((transaction, *offset));
