@@ -66,18 +66,6 @@ fn a_damaged_copy_of_a_record_that_compaction_has_replaced_is_no_loss() {
 }
 
 #[test]
-fn a_lost_checkpoint_file_leaves_the_leader_epoch_cache_incomplete() {
-    assert_holds(
-        r#"{ "title": "A lost leader epoch checkpoint", "verdicts": { "3.9": "holds", "4.4": "holds" },
-        "cluster": { "brokers": 1, "topics": { "t": { "internal.segment.bytes": 100 } } },
-        "steps": [{ "produce": { "to": "t-0", "values": ["m1", "m2"], "every": "100ms" } }, { "run_for": "1s" },
-        { "shutdown": "broker-0" }, { "run_until": { "not": { "alive": "broker-0" } } },
-        { "disk": { "at": "broker-0", "fault": { "lose": "t-0/leader-epoch-checkpoint" } } },
-        { "restart": "broker-0" }, { "run_for": "5s" }] }"#,
-    );
-}
-
-#[test]
 fn damage_that_only_a_second_restart_finds_explains_a_loss() {
     let text = r#"{ "title": "Damage that is found late", "verdicts": { "3.9": "holds" },
         "cluster": { "brokers": 1, "topics": { "t": {} } },

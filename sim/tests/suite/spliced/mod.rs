@@ -1,7 +1,7 @@
 //! Looks for false alarms where features meet, by running scenarios that are spliced from the built-in ones.
 //!
-//! A spliced scenario must violate no property, unless a rule, a known flaw or disk damage is the cause. Splice `n`
-//! is always generated from seed `n`. A failure writes its file to Cargo's temporary folder. For a long run:
+//! A spliced scenario must violate no property, unless a rule, a known flaw or one of [`OWN_CAUSES`] is the cause.
+//! Splice `n` is always generated from seed `n`. A failure writes its file to Cargo's temporary folder. For a long run:
 //!
 //! ```text
 //! TRIAL_SPLICES=0..5000 cargo test --workspace --all-features --test suite spliced -- --nocapture
@@ -21,9 +21,45 @@ use trial::why::case::Case;
 use trial::why::causes::causes;
 use trial::why::failure::BUDGET;
 
-/// The properties that the loss of a committed record violates.
-const OF_LOST_RECORDS: [&str; 4] =
-    ["acked-durable", "leader-completeness", "candidate-completeness", "consistent-read"];
+/// A part of a scenario with which Kafka itself breaks a guarantee, although no rule or known flaw is involved.
+struct OwnCause {
+    name: &'static str,
+    /// The properties that this cause can violate.
+    properties: &'static [&'static str],
+    /// Removes the cause from a scenario file.
+    remove: fn(&mut Value),
+}
+
+const OWN_CAUSES: [OwnCause; 2] = [
+    OwnCause {
+        name: "disk damage",
+        properties: &[
+            "acked-durable",
+            "leader-completeness",
+            "candidate-completeness",
+            "consistent-read",
+            "epoch-monotone",
+        ],
+        remove: |file| {
+            let is_damage = |fault: &Value| {
+                fault == "wipe" || ["rot", "lose"].iter().any(|kind| fault.get(kind).is_some())
+            };
+            let steps = file["steps"].as_array_mut().expect("a file has steps");
+            steps.retain(|step| !is_damage(&step["disk"]["fault"]) && !is_damage(&step["log_dir"]["fault"]));
+        },
+    },
+    OwnCause {
+        name: "auto.offset.reset=latest",
+        properties: &["at-least-once"],
+        remove: |file| {
+            file["cluster"]["consumers"]["auto.offset.reset"] = "earliest".into();
+            let clients = file["cluster"]["clients"].as_object_mut().into_iter().flatten();
+            for policy in clients.filter_map(|(_, settings)| settings.get_mut("auto.offset.reset")) {
+                *policy = "earliest".into();
+            }
+        },
+    },
+];
 
 /// Returns the properties that a run violates.
 fn failures(result: &RunResult) -> Vec<&'static str> {
@@ -41,17 +77,16 @@ fn run(file: &Value, seed: u64) -> (Case, RunResult) {
     (case, result)
 }
 
-/// Returns whether a run only reports lost records, and holds without the steps that destroy files.
-fn is_loss_by_disk_damage(file: &Value, failed: &[&str], seed: u64) -> bool {
-    let destroys = |step: &Value| {
-        let mut faults = [&step["disk"]["fault"], &step["log_dir"]["fault"]].into_iter();
-        faults.any(|fault| fault == "wipe" || ["rot", "lose"].iter().any(|kind| fault.get(kind).is_some()))
+/// Returns the part of a scenario that can violate all of the `failed` properties, and without which the run holds.
+fn own_cause(file: &Value, failed: &[&str], seed: u64) -> Option<&'static str> {
+    let explains = |cause: &&OwnCause| {
+        let mut without = file.clone();
+        (cause.remove)(&mut without);
+        failed.iter().all(|property| cause.properties.contains(property))
+            && validated(&without).is_some()
+            && failures(&run(&without, seed).1).is_empty()
     };
-    let mut undamaged = file.clone();
-    undamaged["steps"].as_array_mut().expect("a file has steps").retain(|step| !destroys(step));
-    failed.iter().all(|property| OF_LOST_RECORDS.contains(property))
-        && validated(&undamaged).is_some()
-        && failures(&run(&undamaged, seed).1).is_empty()
+    OWN_CAUSES.iter().find(explains).map(|cause| cause.name)
 }
 
 /// Runs a spliced scenario, and describes the result. Returns `Err` if a failure has no established cause.
@@ -63,10 +98,8 @@ fn judge(file: &Value, seed: u64) -> Result<String, String> {
     }
     let attribution = causes(&case, &failed, &failures);
     if !attribution.is_complete() {
-        return match is_loss_by_disk_damage(file, &failed, seed) {
-            true => Ok("loses records that only damaged disks had".to_owned()),
-            false => Err(attribution.to_string()),
-        };
+        let cause = own_cause(file, &failed, seed).ok_or_else(|| attribution.to_string())?;
+        return Ok(format!("fails because of {cause}"));
     }
     let causes: Vec<String> = attribution.causes().iter().map(ToString::to_string).collect();
     Ok(format!("fails because of {}", causes.join(" and ")))

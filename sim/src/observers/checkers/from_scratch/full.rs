@@ -359,14 +359,9 @@ fn broken_now(committed_log: &CommittedLog, checks: &Checks, nodes: &Nodes, brok
         if view.is_some_and(|view| bounds::problem(&view).is_some()) {
             broken.insert((bounds::INFO.name, seen.high_watermark));
         }
-        if let Some((offset, _)) = view.and_then(|view| {
-            epoch_monotone::problem(
-                &view,
-                0,
-                checks.history.ever_deleted(committed_log),
-                committed_log.damaged.contains(&seen.node),
-            )
-        }) {
+        if let Some((offset, _)) = view
+            .and_then(|view| epoch_monotone::problem(&view, 0, checks.history.ever_deleted(committed_log)))
+        {
             broken.insert((epoch_monotone::INFO.name, offset));
         }
         if candidate_completeness::is_candidate(committed_log, index)

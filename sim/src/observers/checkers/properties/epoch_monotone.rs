@@ -23,7 +23,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101",
     excused: "this property ignores leader epoch cache entries for records that were deleted. It also allows \
          an entry for a leader epoch in which no record was written. That epoch may start at the log end offset, or at the same \
-         offset as the next epoch. The cache of a replica with a damaged disk is not checked",
+         offset as the next epoch",
 };
 
 pub(in crate::observers::checkers) fn on_change(
@@ -59,8 +59,7 @@ pub(in crate::observers::checkers) fn on_change(
             .len()
             .saturating_sub(committed_log.replicas[change.index].batches.len() - change.kept + 1),
     };
-    let is_damaged = committed_log.damaged.contains(&change.node);
-    if let Some((offset, epoch_violation)) = problem(view, from, ever_deleted, is_damaged) {
+    if let Some((offset, epoch_violation)) = problem(view, from, ever_deleted) {
         let (partition, broker) = (committed_log.partition, context.nodes.name(change.node).to_owned());
         context.find(&INFO, committed_log, offset, || {
             vec![format!("{partition}, {broker}: {epoch_violation}.")]
@@ -117,18 +116,13 @@ pub(in crate::observers::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -
 /// batch with index `from`, and returns a description of the first violation.
 ///
 /// Batches below offset `deleted` are not compared with the cache. Deleting records also removes their cache entries,
-/// and after a crash the records may reappear without those entries. On a damaged disk, no batch is compared with the
-/// cache, because the damage may be in the cache's checkpoint file.
+/// and after a crash the records may reappear without those entries.
 pub(in crate::observers::checkers) fn problem(
     view: &ReplicaView<'_>,
     from: usize,
     deleted: Offset,
-    is_damaged: bool,
 ) -> Option<(Offset, String)> {
     let batches = view.log.batches().get(from..).unwrap_or_default();
-    if is_damaged {
-        return along_the_log(batches);
-    }
     let there = batches.partition_point(|batch| batch.base_offset < deleted);
     along_the_log(batches)
         .or_else(|| cache(view.log.epochs(), &batches[there..]))

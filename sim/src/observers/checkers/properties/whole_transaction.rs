@@ -75,8 +75,8 @@ pub(in crate::observers::checkers) fn finish(
     }
 }
 
-/// Returns a partition of `__transaction_state` or `__consumer_offsets` that has lost, or may have lost, records. Records
-/// that retention or DeleteRecords has removed count as lost, because a new coordinator cannot load them.
+/// Returns a partition of `__transaction_state` or `__consumer_offsets` that has lost, or may have lost, records.
+/// Records that retention or DeleteRecords has removed count as lost, because a new coordinator cannot load them.
 pub(in crate::observers::checkers) fn incomplete_internal_partition(
     history: &History,
 ) -> Option<TopicPartition> {
