@@ -112,7 +112,10 @@ fn a_compose_file_gives_its_kafka_services_and_their_release() {
         &["Kafka 3.7.2 with KRaft: 2 brokers", "servers: setup, ui", "by default: spare", "s1:19: KAFKA_LOG"],
     );
     let cluster = cluster(&folder);
-    assert_eq!(cluster["settings"], json!({ "min.insync.replicas": 2 }));
+    assert_eq!(
+        cluster["settings"],
+        json!({ "min.insync.replicas": 2, "offsets.topic.replication.factor": 3 })
+    );
     let lag = |millis: u32| json!({ "replica.lag.time.max.ms": millis });
     assert_eq!(cluster["brokers"], json!({ "broker-0": lag(10_000), "broker-1": lag(20_000) }));
     assert_eq!(cluster["controllers"], 1);
@@ -202,4 +205,19 @@ fn the_file_keeps_the_notes_for_the_report() {
     let (folder, ran) = new(&[("s1", "num.partitions=2\nmin.insync.replicas=${MIN_ISR}")], "");
     ran.says(0, &["min.insync.replicas"]);
     assert!(folder.read("x.json").expect("the file exists").contains("\"Note: s1"));
+}
+
+#[test]
+fn a_single_node_keeps_the_default_replication_factor_with_which_no_group_can_work() {
+    let compose = "services:\n  kafka:\n    image: apache/kafka:3.9.0\n    environment:\n      KAFKA_NODE_ID: 1\n      \
+        KAFKA_PROCESS_ROLES: broker,controller\n      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093";
+    let (folder, ran) = new(&[("s1", compose)], "--consumers 1");
+    ran.says(0, &["__consumer_offsets", "acks=all", "--consumer-properties"]);
+    assert_eq!(cluster(&folder)["settings"]["offsets.topic.replication.factor"], 3);
+}
+
+#[test]
+fn ephemeral_storage_gets_a_note() {
+    let pools = POOLS.replace("{ id: 0 }", "{ id: 0, type: ephemeral }");
+    new(&[("s1", KAFKA), ("s2", &pools)], "").1.says(0, &["ephemeral"]);
 }

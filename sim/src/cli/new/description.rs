@@ -13,11 +13,15 @@ use crate::cli::properties::Place;
 use crate::scenarios::problem::Problem;
 use kafka::config::ConfigKind;
 use kafka::era::Era;
+use kafka::group::OFFSETS_TOPIC;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 const INSTANCE_ID: &str = "group.instance.id";
+const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
+/// Kafka's default for `offsets.topic.replication.factor`.
+const DEFAULT_OFFSETS_FACTOR: usize = 3;
 
 /// The cluster and the traffic of a new scenario.
 pub(super) struct Description {
@@ -54,6 +58,14 @@ impl Description {
         controllers::add(&mut cluster, control_plane, (&input, &servers, &brokers), &mut importer)?;
         let topics = topics::all(options, &input, &brokers, &mut importer)?;
         let busy_topics = topics.keys().filter(|name| !topics::is_reserved(name)).cloned().collect();
+        // A scenario without this setting gets a lower one that fits its brokers, but the user's cluster does not.
+        let has_factor = topics.contains_key(OFFSETS_TOPIC)
+            || brokers.shared.contains_key(OFFSETS_FACTOR)
+            || brokers.all.iter().any(|broker| broker.own.contains_key(OFFSETS_FACTOR));
+        if !options.server_properties.is_empty() && brokers.all.len() < DEFAULT_OFFSETS_FACTOR && !has_factor
+        {
+            cluster["settings"][OFFSETS_FACTOR] = json!(DEFAULT_OFFSETS_FACTOR);
+        }
         cluster["topics"] = topics.into();
         let mut description = Description {
             is_given: brokers.all.len() < USUAL
@@ -79,6 +91,7 @@ impl Description {
         incident: Incident,
         importer: &mut Importer,
     ) -> Result<(), Problem> {
+        let has_files = !options.server_properties.is_empty() || options.topics.is_some();
         self.cluster["clients"]["producer-1"] = match &options.producer_properties {
             Some(path) => {
                 json!(
@@ -86,7 +99,14 @@ impl Description {
                         .simulated(&input::read_client(path, ConfigKind::Producer)?, ConfigKind::Producer)?
                 )
             }
-            None => json!({ "acks": "all" }),
+            None => {
+                if has_files {
+                    importer
+                        .notes
+                        .add("the producer is given acks=all; use --producer-properties for your own");
+                }
+                json!({ "acks": "all" })
+            }
         };
         if self.consumers == 0 {
             let is_needed = matches!(incident, Incident::SlowConsumer | Incident::ConsumerKilled);
@@ -99,7 +119,15 @@ impl Description {
         }
         let mut all = match &options.consumer_properties {
             Some(path) => json!(consumer_settings(path, importer)?),
-            None => json!({ "auto.offset.reset": "earliest", "enable.auto.commit": false }),
+            None => {
+                if has_files {
+                    importer.notes.add(
+                        "the consumers are given auto.offset.reset=earliest and commit after processing, which is safer \
+                         than Kafka's defaults; use --consumer-properties for your own",
+                    );
+                }
+                json!({ "auto.offset.reset": "earliest", "enable.auto.commit": false })
+            }
         };
         if all
             .get("enable.auto.commit")

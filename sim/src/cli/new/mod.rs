@@ -37,6 +37,8 @@ pub const SCHEMA: &str = "scenario.schema.json";
   trial new incidents/friday --brokers 5 --incident rolling-restart
   trial new prod --era 3.7 --brokers 6 --racks 3 --partitions 200 --consumers 4
   trial new outage --incident power-failure
+
+With your own files:
   trial new prod --server-properties broker.properties --server-properties controller.properties
   trial new local --server-properties compose.yaml --topics topics.txt
 

@@ -122,7 +122,9 @@ fn orders(options: &Options, brokers: &Brokers<'_>, importer: &mut Importer) -> 
             );
             importer.notes.at(&importer.origins[DEFAULT_FACTOR], note);
         }
-        Some(1..) => {}
+        Some(1..) => {
+            importer.notes.add("the topic orders is an example; use --topics to describe your own topics")
+        }
         Some(0) | None => {
             topic["replication-factor"] = json!(count.min(USUAL));
             if has_settings {

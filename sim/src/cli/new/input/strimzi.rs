@@ -176,7 +176,7 @@ fn add_cluster(
                  `kubectl get kafka,kafkanodepool -o yaml` prints both",
                 )
         })?;
-        let own = log_directories(spec.get("storage"), false);
+        let own = log_directories(spec.get("storage"), false, notes);
         input.nodes.extend((0..number(replicas, 1, BROKERS)?).map(|id| node(kafka, Some(id), &own)));
         return Ok(());
     }
@@ -192,7 +192,7 @@ fn add_cluster(
                 .ok_or_else(|| pool.place.problem(format!("this node pool has no `spec.{key}`")))
         });
         let (count, roles) = (number(replicas?, 0, BROKERS)? as usize, roles?);
-        let mut own = log_directories(pool.at(&["spec", "storage"]), zookeeper.is_none());
+        let mut own = log_directories(pool.at(&["spec", "storage"]), zookeeper.is_none(), notes);
         // With ZooKeeper, a pool of controllers is part of a migration.
         if zookeeper.is_none() || roles.as_setting() != "broker" {
             own.push(Property::new("process.roles", &roles.as_setting(), &roles.place));
@@ -245,8 +245,18 @@ fn next_ids(pool: &Yaml) -> Vec<std::ops::RangeInclusive<u64>> {
     text.trim().trim_matches(['[', ']']).split(',').filter_map(range).collect()
 }
 
-/// Returns the settings for storage of the type `jbod` with several volumes.
-fn log_directories(storage: Option<&Yaml>, uses_kraft: bool) -> Vec<Property> {
+/// Returns the settings for storage of the type `jbod` with several volumes, and adds a note for ephemeral storage.
+fn log_directories(storage: Option<&Yaml>, uses_kraft: bool, notes: &mut Notes) -> Vec<Property> {
+    let of_jbod = storage.and_then(|storage| storage.get("volumes")).into_iter().flat_map(Yaml::items);
+    if let Some(disk) =
+        storage.into_iter().chain(of_jbod).find(|it| it.text_at(&["type"]) == Some("ephemeral"))
+    {
+        notes.at(
+            &disk.place,
+            "ephemeral storage is NOT SIMULATED: a pod that is replaced, as in a rolling restart, loses all its data, \
+             but the scenario's disks keep it",
+        );
+    }
     let volumes =
         storage.and_then(|storage| storage.get("volumes")).filter(|volumes| volumes.items().len() > 1);
     let Some(volumes) = volumes else { return Vec::new() };
