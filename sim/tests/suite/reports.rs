@@ -29,6 +29,7 @@ fn a_report_shows_a_loss_its_remedy_and_its_replay() {
     assert!(rows(&report).iter().all(|row| row["worst"]["incomplete"].is_null()), "{report}");
     let worst = rows(&report).into_iter().max_by_key(lost).expect("a row");
     assert!(lost(&worst) > 0, "{report}");
+    assert_eq!(worst["worst"]["losses"][0], "in orders with acks=0");
     assert!(report["risks"][0].as_str().is_some_and(|risk| risk.contains("acks=all")), "{report}");
     assert_eq!(report["best_setting"]["setting"], "acks=all");
     assert_eq!(rows(&report["best_setting"]).iter().map(lost).max(), Some(0));
@@ -40,12 +41,14 @@ fn a_report_shows_a_loss_its_remedy_and_its_replay() {
 
 #[test]
 fn an_upgrade_report_names_the_data_loss_of_4_1_and_keeps_text_as_text() {
-    let folder = Folder::with(&[("c.json", CLUSTER)]);
+    let cluster = CLUSTER.replace(r#""broker.rack": "c""#, r#""broker.rack": "c", "min.insync.replicas": 2"#);
+    let folder = Folder::with(&[("c.json", &cluster)]);
     let ran = folder.trial("report c.json --set acks=all --seeds 1..2 --upgrade-to 4.1 --format html");
     ran.says(0, &["quorum/empty-eligible-replica-elected", "group &lt;b&gt;", "Only with kraft.version 1."]);
     let first_screen = ran.out.split("<h2>").next().expect("a beginning");
     for part in [
         "an acknowledged record is lost",
+        "of broker-2 has no effect in 4.1",
         "Java 17",
         "new group coordinator",
         "the page cache absorbs",

@@ -107,12 +107,14 @@ fn damage(rows: &[Row]) -> Vec<String> {
     let errors: BTreeSet<&str> =
         measured(rows).flat_map(|(_, cost)| cost.send_errors.iter().copied()).collect();
     let errors = Vec::from_iter(errors).join(", ");
+    let losses: BTreeSet<&String> = measured(rows).flat_map(|(_, cost)| &cost.losses).collect();
+    let losses: String = losses.into_iter().take(MOST_CAUSES).map(|loss| format!("; {loss}")).collect();
     let line = |(name, count): (&str, Figure), remark: &str, otherwise: Option<&str>| {
         let text = counts(rows, count).map(|counts| counts + remark).or(otherwise.map(str::to_owned))?;
         Some(item(&(name[..1].to_uppercase() + &name[1..]), &text))
     };
     let first = [
-        line(lost, "", Some("none")),
+        line(lost, &losses, Some("none")),
         line(skipped, "", None),
         line(failed, &format!(", with {errors}"), Some("none")),
         line(unanswered, ". They had neither succeeded nor failed when the run ended", None),
@@ -214,7 +216,8 @@ fn best_setting(Findings { rows, advice, .. }: &Findings<'_>) -> String {
 }
 
 fn upgrade(Upgraded { subject, changes, roll, migrates, .. }: &Upgraded) -> Vec<String> {
-    let mut worse: Vec<String> = changes.worse_incidents.iter().map(|text| format!("{text}.")).collect();
+    let worse = changes.new_notes.iter().chain(&changes.worse_incidents);
+    let mut worse: Vec<String> = worse.map(|text| format!("{text}.")).collect();
     worse.extend(changes.worse_stories.first().map(|story| {
         let failures = counted(changes.worse_stories.len() as u64, "rare failure ends", "rare failures end");
         format!("{failures} worse. The worst: {}. Then {}. {}", story.title, story.harm, story.lesson)

@@ -2,9 +2,11 @@
 
 use crate::base::histogram::Histogram;
 use crate::observers::trace::duration;
+use crate::scenarios::file::DeclaredLoss;
 use crate::scenarios::run::{Budget, RunResult, first_era, run_prepared};
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
+use kafka::ids::Topic;
 use kafka::time::Micros;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +24,8 @@ pub(super) struct Cost {
     pub records_sent: u64,
     /// Acknowledged records that no replica has any more.
     pub records_lost: u64,
+    /// The topics of those records, each with the setting or fault that allows the loss.
+    pub losses: BTreeSet<String>,
     /// Records whose `send()` failed, had no result at the end, or was never called.
     pub records_failed: u64,
     /// Records whose `send()` ended with an error.
@@ -100,6 +104,18 @@ fn larger_of_each(one: Latency, other: Latency) -> Latency {
     [0, 1, 2].map(|index| one[index].max(other[index]))
 }
 
+/// Names the topic of a lost record, and the setting or fault that allows the loss, if any does.
+fn loss_in_words(topic: Topic, allowed_by: Option<&str>) -> String {
+    let cause = match allowed_by.and_then(DeclaredLoss::parse) {
+        Some(DeclaredLoss::PowerLoss) => "because min.insync.replicas or more of its replicas lost power",
+        Some(DeclaredLoss::UncleanElection) => "by an unclean leader election",
+        Some(DeclaredLoss::AcksNone) => "with acks=0",
+        Some(DeclaredLoss::AcksLeader) => "with acks=1",
+        None => "although the settings do not allow it",
+    };
+    format!("in {topic} {cause}")
+}
+
 impl Cost {
     /// Runs a scenario, and returns its cost.
     pub fn of_run(ready: &ValidScenario, seed: u64) -> Cost {
@@ -129,13 +145,22 @@ impl Cost {
         if has_transform && stalls.is_empty() && figures.read == 0 && figures.written > 0 {
             stalls.push("the transactional application has not read any record".to_owned());
         }
+        let send_latency_us = latency(&experience.send_latency).unwrap_or_default();
+        // A step that times out ends the run during the traffic, so even a healthy producer has sends in flight.
+        let is_cut_short = result.unmet.is_some() && send_latency_us[2] < LEAST_CHANGE;
+        let unanswered = if is_cut_short { 0 } else { figures.unanswered };
         Cost {
             records_sent: figures.wanted(),
             records_lost: figures.lost,
-            records_failed: figures.failed() + figures.unanswered + figures.never_sent,
+            losses: result
+                .audit
+                .losses()
+                .map(|(record, by)| loss_in_words(record.partition.topic, by))
+                .collect(),
+            records_failed: figures.failed() + unanswered + figures.never_sent,
             sends_failed: figures.failed(),
             send_errors: figures.failed.keys().copied().collect(),
-            sends_unanswered: figures.unanswered,
+            sends_unanswered: unanswered,
             sends_never_made: figures.never_sent,
             records_skipped: experience.total(|reader| reader.skipped),
             records_processed_twice: experience.total(|reader| reader.processed_twice),
@@ -145,7 +170,7 @@ impl Cost {
             transaction_calls_failed: figures.failed_calls.values().sum(),
             rebalances: experience.total(|reader| reader.rebalances.count),
             highest_lag: experience.highest_lag(),
-            send_latency_us: latency(&experience.send_latency).unwrap_or_default(),
+            send_latency_us,
             processing_latency_us: latency(&experience.processing_latency),
             send_to_processing_latency_us: latency(&end_to_end),
             longest_without_leader_us: figures.leaderless().0,
@@ -233,6 +258,7 @@ impl Cost {
         if self.stalls.is_empty() {
             self.stalls.clone_from(&other.stalls);
         }
+        self.losses.extend(other.losses.iter().cloned());
         self.send_errors.extend(&other.send_errors);
         self.errors.extend(other.errors.iter().cloned());
         for (cause, errors) in &other.causes {

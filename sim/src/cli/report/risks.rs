@@ -46,6 +46,10 @@ pub(super) fn of(subject: &Subject) -> Vec<String> {
             topics(&|replicas, minimum| minimum > 1 && minimum == replicas.len()),
         ),
         (
+            "All replicas of a partition are in one rack, whose power failure can lose acknowledged records",
+            topics(&|replicas, _| replicas.len() > 1 && outside_a_rack(replicas) == 0),
+        ),
+        (
             "The loss of one rack leaves fewer replicas than min.insync.replicas, which stops writes",
             topics(&|replicas, minimum| minimum < replicas.len() && outside_a_rack(replicas) < minimum),
         ),

@@ -44,6 +44,8 @@ pub(super) struct WorseStory {
 pub(super) struct Changes {
     /// What the new release needs in order to run at all.
     pub requirements: Vec<String>,
+    /// The notes about the file that apply only after the upgrade, such as a setting that loses its effect.
+    pub new_notes: Vec<String>,
     pub worse_incidents: Vec<String>,
     pub better_incidents: Vec<String>,
     pub worse_stories: Vec<WorseStory>,
@@ -84,7 +86,10 @@ impl Upgraded {
         // A cluster that migrates to KRaft never had the bugs of KRaft in the old release.
         let fixed = gone.clone().filter(|fix| !fix.has_price() && fix.weight == Weight::Outcome);
         let fixed = fixed.filter(|fix| features.kraft || !fix.is_of_quorum());
+        let (old_notes, mut new_notes) = (cluster.notes(), subject.cluster.notes());
+        new_notes.retain(|note| !old_notes.contains(&note.replace(&to.to_string(), &from.to_string())));
         let changes = Changes {
+            new_notes,
             requirements: requirements(before, &subject),
             worse_incidents: changed_incidents(rows_before, &rows, true),
             better_incidents: changed_incidents(rows_before, &rows, false),
