@@ -12,8 +12,8 @@
 //! Left out: `--if-not-exists` and `--disable-rack-aware`.
 //!
 //! From 3.0 on Kafka's tool sends a request to a broker, and that broker takes the same steps. For a real client's
-//! request, the broker validates the settings last from 2.7 on, and rejects a topic that is marked for deletion from 3.1
-//! on.
+//! request, the broker validates the settings last from 2.7 on, and rejects a topic that is marked for deletion
+//! from 3.1 on.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{

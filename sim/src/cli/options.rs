@@ -62,7 +62,7 @@ pub const MOST_SEEDS: u64 = 100_000_000;
 
 /// Parses a range of seeds, `A..B`.
 pub fn seeds(text: &str) -> Result<Range<u64>, String> {
-    const EXPECTED: &str = "expected A..B with A below B, as in 0..1000";
+    const EXPECTED: &str = "expected A..B with A below B, as in 0..1000; B is not included";
     let (from, until) = text.split_once("..").ok_or(EXPECTED)?;
     let number = |text: &str| text.trim().parse::<u64>().map_err(|_| EXPECTED.to_owned());
     let range = number(from)?..number(until)?;

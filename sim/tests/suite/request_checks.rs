@@ -45,7 +45,7 @@ fn cluster(controller: &str, settings: Value, clients: Value) -> Value {
         "settings": settings,
         "topics": {
             "orders": { "assignment": [[0]] },
-            "__transaction_state": { "assignment": [[1, 2]], "cleanup.policy": "compact" },
+            "__transaction_state": { "assignment": [[1, 2]], "min.insync.replicas": 1 },
             "__consumer_offsets": { "assignment": [[2]], "cleanup.policy": "compact" }
         },
         "clients": clients

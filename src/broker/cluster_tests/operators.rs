@@ -176,8 +176,13 @@ fn topic_settings_are_validated_stored_and_applied() {
     for mut cluster in both() {
         let t = topic("t");
         assert_eq!(cluster.alter(t, "cleanup.policy", Append("compact,delete".into())), None);
-        assert_eq!(cluster.value(t, "cleanup.policy"), ("delete,compact".into(), ConfigSource::Topic));
-        assert_eq!(cluster.alter(t, "cleanup.policy", Subtract("delete".into())), None);
+        // Up to 3.2, APPEND repeats an element.
+        let appended = match cluster {
+            AnyCluster::ZooKeeper(_) => "delete,compact,delete",
+            AnyCluster::KRaft(_) => "delete,compact",
+        };
+        assert_eq!(cluster.value(t, "cleanup.policy"), (appended.into(), ConfigSource::Topic));
+        assert_eq!(cluster.alter(t, "cleanup.policy", Subtract("delete,delete".into())), None);
         let cleanup = cluster.config_in_use().cleanup;
         assert!(cleanup.compact && !cleanup.delete);
         // Up to 3.2, a broker with ZooKeeper has another error for an invalid value.
@@ -186,9 +191,8 @@ fn topic_settings_are_validated_stored_and_applied() {
             AnyCluster::KRaft(_) => KafkaError::InvalidConfig,
         };
         assert_eq!(cluster.alter(t, "segment.ms", Set("x".into())), Some(of_value));
-        for (name, operation) in [("none", Set("1".into())), ("segment.ms", Append("1".into()))] {
-            assert_eq!(cluster.alter(t, name, operation), Some(KafkaError::InvalidConfig), "{name}");
-        }
+        assert_eq!(cluster.alter(t, "segment.ms", Append("1".into())), Some(of_value));
+        assert_eq!(cluster.alter(t, "none", Set("1".into())), Some(KafkaError::InvalidConfig));
         assert_eq!(cluster.alter(t, "segment.ms", Delete), None);
         assert_eq!(cluster.replace(t, ("preallocate", "x"), true), Some(of_value));
         assert_eq!(cluster.replace(t, ("preallocate", "true"), true), None);

@@ -56,7 +56,7 @@ impl NoElection {
 impl fmt::Display for NoElection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            NoElection::BrokersDown => f.write_str("no broker is running"),
+            NoElection::BrokersDown => f.write_str("every broker is down or frozen"),
             NoElection::ZooKeeperDown => f.write_str("ZooKeeper is not running, so no leader can be elected"),
             NoElection::NoMajority { connected, voters } => write!(
                 f,

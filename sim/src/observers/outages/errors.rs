@@ -112,8 +112,8 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let all_replicas = |topic: Topic, replicas: usize| {
-            let setting =
-                replication_setting(topic.name()).map_or(String::new(), |name| format!(" ({name})"));
+            let setting = replication_setting(topic.name())
+                .map_or(String::new(), |name| format!(" ({name} at its creation)"));
             format!("{}{setting}", counted(replicas as u64, "replica", "replicas"))
         };
         match *self {

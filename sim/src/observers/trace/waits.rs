@@ -386,7 +386,9 @@ impl WaitContext<'_> {
             _ => return None,
         };
         let Some(partition) = self.coordinator_partition(topic, &name) else {
-            return Some(format!("the topic {topic} does not exist"));
+            return Some(format!(
+                "the topic {topic} does not exist, and its creation needs as many brokers as its replication factor"
+            ));
         };
         if let Some(coordinator) = self.unreachable_leader(partition) {
             let broker = self.nodes.name(coordinator);

@@ -157,7 +157,7 @@ fn a_group_without_a_coordinator_never_forms() {
     assert_eq!(
         reader.stalls[0].reason,
         "the partition has no owner, because the group has no coordinator: __consumer_offsets has only 1 replica \
-         (offsets.topic.replication.factor), whose broker is not available"
+         (offsets.topic.replication.factor at its creation), whose broker is not available"
     );
 }
 

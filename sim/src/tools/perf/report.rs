@@ -25,6 +25,8 @@ const BAR: f64 = 50.0;
 const LEAST_LATENCIES: u64 = 8;
 /// A test is also too short if it has fewer requests than this, or takes less time than [`SHORTEST_TEST`].
 const LEAST_REQUESTS: u64 = 20;
+/// The fewest records that are suggested for a test at full speed which was too short.
+const LEAST_SUGGESTED_RECORDS: u64 = 100_000;
 const SHORTEST_TEST: Micros = Micros(250_000);
 /// The largest number of clients or brokers that the table of utilizations lists.
 const LISTED: usize = 6;
@@ -118,7 +120,14 @@ impl Report {
                 counted(count, "request", "requests")
             )
         });
-        self.failed.iter().map(failed).chain(stalled).chain(dropped).collect()
+        let is_compacted = test
+            .topic_settings
+            .iter()
+            .any(|(name, value)| name == "cleanup.policy" && value.contains("compact"));
+        let keyless = (is_compacted && !self.failed.is_empty()).then(|| {
+            "A compacted topic rejects records without a key, which are all that this test sends.".to_owned()
+        });
+        self.failed.iter().map(failed).chain(keyless).chain(stalled).chain(dropped).collect()
     }
 
     /// Returns the summary that Kafka's tool prints.
@@ -168,8 +177,8 @@ impl Report {
         };
         Some(format!(
             "The test is TOO SHORT to show a steady rate: {why}. A longer test can give a very different result. Try \
-             `--num-records {}`.",
-            test.records * 10
+             at least `--num-records {}`.",
+            (test.records * 10).max(if test.throughput.is_some() { 0 } else { LEAST_SUGGESTED_RECORDS })
         ))
     }
 
