@@ -29,6 +29,7 @@ mod elections;
 mod errors;
 mod readers;
 
+#[cfg(feature = "cli")]
 pub(crate) use errors::{coordinator_partition, replication_setting};
 pub use readers::Unread;
 
