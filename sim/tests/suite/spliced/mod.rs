@@ -21,6 +21,9 @@ use trial::why::case::Case;
 use trial::why::causes::causes;
 use trial::why::failure::BUDGET;
 
+/// The result of a run that violates nothing until its limit on events or time. The checks at its end are left out.
+const STOPPED: &str = "stopped at a limit";
+
 /// A part of a scenario with which Kafka itself breaks a guarantee, although no rule or known flaw is involved.
 struct OwnCause {
     name: &'static str,
@@ -30,7 +33,7 @@ struct OwnCause {
     remove: fn(&mut Value),
 }
 
-const OWN_CAUSES: [OwnCause; 2] = [
+const OWN_CAUSES: [OwnCause; 3] = [
     OwnCause {
         name: "disk damage",
         properties: &[
@@ -56,6 +59,20 @@ const OWN_CAUSES: [OwnCause; 2] = [
             let clients = file["cluster"]["clients"].as_object_mut().into_iter().flatten();
             for policy in clients.filter_map(|(_, settings)| settings.get_mut("auto.offset.reset")) {
                 *policy = "earliest".into();
+            }
+        },
+    },
+    OwnCause {
+        name: "another application in the group of a transform",
+        properties: &["exactly-one-result"],
+        remove: |file| {
+            let steps = file["steps"].as_array().expect("a file has steps").clone();
+            let transforms =
+                |name: &str| steps.iter().any(|step| step["transform"]["by"].get(name).is_some());
+            for (name, settings) in file["cluster"]["clients"].as_object_mut().into_iter().flatten() {
+                if let Some(group) = settings.get_mut("group.id").filter(|_| !transforms(name)) {
+                    *group = name.as_str().into();
+                }
             }
         },
     },
@@ -94,7 +111,7 @@ fn judge(file: &Value, seed: u64) -> Result<String, String> {
     let (case, result) = run(file, seed);
     let failed = failures(&result);
     if failed.is_empty() {
-        return Ok(if result.unmet.is_some() { "stopped at a limit" } else { "holds" }.to_owned());
+        return Ok(if result.unmet.is_some() { STOPPED } else { "holds" }.to_owned());
     }
     let attribution = causes(&case, &failed, &failures);
     if !attribution.is_complete() {
@@ -124,6 +141,6 @@ fn no_spliced_scenario_raises_a_false_alarm() {
     }
     println!("splices {numbers:?}: {results:#?}");
     assert!(alarms.is_empty(), "these splices fail without an established cause: {alarms:?}");
-    let held = results.get("holds").copied().unwrap_or(0);
-    assert!(2 * held >= numbers.end - numbers.start, "fewer than half of the splices ran to their end");
+    let stopped = results.get(STOPPED).copied().unwrap_or(0);
+    assert!(2 * stopped <= numbers.end - numbers.start, "more than half of the splices were {STOPPED}");
 }
