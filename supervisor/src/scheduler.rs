@@ -389,6 +389,10 @@ impl Supervisor {
                 (thread.spins, thread.timeouts) = (0, 0);
                 (next, now)
             }
+            Outcome::Woke(next) => {
+                thread.timeouts = 0;
+                (next, now)
+            }
             Outcome::Free(next) | Outcome::Unchanged(next) => (next, now),
             Outcome::Idle(next) => {
                 thread.spins += 1;

@@ -57,7 +57,7 @@ impl Supervisor {
         let wait = |value, bits| FutexWait { address, is_private, value, bits, since: self.now };
         let woken = |count: usize| match count {
             0 => Ok(Outcome::Unchanged(Next::Return(0))),
-            _ => Ok(Outcome::Done(Next::Return(count as i64))),
+            _ => Ok(Outcome::Woke(Next::Return(count as i64))),
         };
         match operation & libc::FUTEX_CMD_MASK {
             libc::FUTEX_WAIT => self.await_futex(

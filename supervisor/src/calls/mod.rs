@@ -23,6 +23,8 @@ use std::sync::LazyLock;
 pub enum Outcome {
     /// It has done something.
     Done(Next),
+    /// It has woken another thread, which a thread that polls without waiting may do too.
+    Woke(Next),
     /// It has done nothing that shows whether the thread is making progress.
     Unchanged(Next),
     /// It has found nothing to do. A thread that keeps making such calls is slowed down.

@@ -62,3 +62,18 @@ fn a_thread_that_spins_between_its_calls_is_named_too() {
     assert_eq!(run.finish(), Exit::Code(0));
     assert!(matches!(run.caveats()[..], [Caveat::Spins(_)]));
 }
+
+#[test]
+fn a_thread_that_polls_without_waiting_and_wakes_another_is_slowed_down() {
+    let code = "
+        import select, threading
+        turns, polls = threading.Semaphore(0), 0
+        threading.Thread(target=lambda: [turns.acquire() for _ in iter(int, 1)], daemon=True).start()
+        while time.monotonic() < began + 20:
+            select.select([], [], [], 0); polls += 1
+            if polls % 20 == 0: turns.release()
+        print(polls < 10000)";
+    let mut run = Run::start(CONFIG, &python(code));
+    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "True"));
+    assert_eq!(run.caveats(), []);
+}
