@@ -148,7 +148,12 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
         (service, _) => service.map(|_| Program::new(&arguments.command, setup.seed, false)).transpose()?,
     };
     options.command = program.as_ref().map_or(options.command, Command::Instances);
-    options.chaos = Faults::new(arguments.chaos.unwrap_or(Profile::None), setup.seed, &ready, &setup.era)?;
+    options.chaos = Faults::new(
+        arguments.chaos.unwrap_or(Profile::None),
+        (setup.seed, options.clock),
+        &ready,
+        &setup.era,
+    )?;
     let repeat = arguments
         .chaos
         .filter(|_| options.chaos.is_some())

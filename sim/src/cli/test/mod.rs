@@ -102,7 +102,7 @@ fn run_all(arguments: &Test, caller: Caller<'_>, out: &mut Out) -> Result<(Outco
     let profile = service.chaos.as_deref().map_or(Ok(Profile::Services), Profile::read);
     let profile =
         profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
-    Faults::new(profile, 0, &ready, &setup.era)?;
+    Faults::new(profile, (0, Clock::Real), &ready, &setup.era)?;
     let only = arguments.which.seed.or(ready.scenario().seed.filter(|_| arguments.seeds.is_none()));
     let (first, count) = only.map_or_else(
         || arguments.seeds.as_ref().map_or((0, 10), |it| (it.start, it.end - it.start)),

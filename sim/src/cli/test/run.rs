@@ -123,7 +123,7 @@ impl Subject<'_> {
             record: Some((program.temporary_file("session"), LARGEST_SESSION)),
             command: Command::Instances(&program),
             clock: self.clock,
-            chaos: Faults::new(profile, setup.seed, &ready, &setup.era)?,
+            chaos: Faults::new(profile, (setup.seed, self.clock), &ready, &setup.era)?,
             is_cancelled: Some(is_cancelled),
         };
         let (mut warnings, mut clusters, mut fault_count) = (Vec::new(), 0, 0);

@@ -4,12 +4,14 @@
 //! therefore names no topic and no client. The fault generators of `trial explore` need both.
 
 use super::application::{self, Usage};
+use super::outages;
 use super::recovery::restart;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::problem::{Problem, list};
 use crate::scenarios::validate::ValidScenario;
 use crate::search::explore::draw::{Draw, Draws, Purpose};
 use crate::search::explore::profile::Profile as ClusterProfile;
+use crate::serve::Clock;
 use kafka::era::{Era, Release};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -90,6 +92,8 @@ pub(crate) struct Faults {
     for_application: u64,
     /// The number of instances that faults may hit.
     instances: u16,
+    /// How long a fault may last that is meant to reach the clients' default timeouts.
+    longest_outage: Micros,
 }
 
 /// A profile of `--chaos`.
@@ -143,7 +147,7 @@ impl Faults {
     /// If the profile is about a feature that the cluster lacks.
     pub fn new(
         profile: Profile,
-        seed: u64,
+        (seed, clock): (u64, Clock),
         ready: &ValidScenario,
         era: &Era,
     ) -> Result<Option<Faults>, Problem> {
@@ -163,6 +167,9 @@ impl Faults {
             has_zookeeper,
             for_application,
             instances: service.map_or(0, |service| service.instances.unwrap_or(1)),
+            longest_outage: service
+                .filter(|service| service.is_fed() && for_application > 0 && clock == Clock::Virtual)
+                .map_or(Micros::ZERO, |service| Micros(service.span().0 / 2)),
         };
         let lacks = |api: ApiKey| api.newest_version(era.release).is_none();
         let needs = match profile {
@@ -209,6 +216,9 @@ impl Faults {
     /// Returns the steps of fault `number`, unless the clients have not yet done anything that it could be aimed at.
     pub(super) fn steps(&self, number: u32, usage: &Usage) -> Option<Vec<Value>> {
         let (draw, name) = (self.draws.about(Purpose::Fault, number), format!("chaos-{}", number + 1));
+        if let Some(outage) = outages::steps(draw, self.longest_outage, &self.brokers, self.instances) {
+            return Some(outage);
+        }
         let is_for_application = draw.in_ten(9, self.for_application);
         let aimed =
             is_for_application.then(|| application::steps(draw, &name, usage, self.instances)).flatten();

@@ -2,6 +2,7 @@
 
 mod application;
 mod faults;
+mod outages;
 mod recovery;
 
 pub(crate) use faults::{Faults, Profile};
