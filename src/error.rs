@@ -270,6 +270,14 @@ errors! {
     pub(crate) INCONSISTENT_CLUSTER_ID = 104, retriable: false, metadata: false;
     /// A fetch session names topics by id and the request by name, or the reverse (KIP-516).
     pub(crate) FETCH_SESSION_TOPIC_ID_ERROR = 106, retriable: true, metadata: false;
+    /// The member of a consumer group has another epoch than the coordinator has for it.
+    pub FENCED_MEMBER_EPOCH = 110, retriable: false, metadata: false;
+    /// Another member of the consumer group still has this `group.instance.id`.
+    pub UNRELEASED_INSTANCE_ID = 111, retriable: false, metadata: false;
+    /// The broker does not have the assignor in `group.remote.assignor`.
+    pub UNSUPPORTED_ASSIGNOR = 112, retriable: false, metadata: false;
+    /// An offset request of a member of a consumer group has an epoch that is not current.
+    pub STALE_MEMBER_EPOCH = 113, retriable: false, metadata: false;
     /// The request is for a controller's listener but was sent to a broker's, or the reverse (KIP-919).
     pub MISMATCHED_ENDPOINT_TYPE = 114, retriable: false, metadata: false;
     /// The request names an unknown type of listener (KIP-919).
@@ -328,6 +336,9 @@ impl KafkaError {
 }
 
 impl ErrorCode {
+    /// The code 0, in a response whose error field is not optional.
+    pub(crate) const NONE: ErrorCode = ErrorCode(0);
+
     /// Returns the error with this numeric code.
     pub fn of(code: i16) -> ErrorCode {
         ErrorCode(code)

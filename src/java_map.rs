@@ -28,6 +28,12 @@ impl JavaHash for i64 {
     }
 }
 
+impl JavaHash for crate::ids::TopicId {
+    fn java_hash(&self) -> i32 {
+        ((self.0 >> 64) as i64 ^ self.0 as i64).java_hash()
+    }
+}
+
 impl JavaHash for Topic {
     fn java_hash(&self) -> i32 {
         self.name().java_hash()

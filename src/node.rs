@@ -304,6 +304,13 @@ pub trait Entropy {
     fn draw(&mut self, purpose: Purpose) -> u64;
 }
 
+/// Generates the id of a member of a consumer group: a random UUID in base64.
+pub(crate) fn random_member_id(entropy: &mut dyn Entropy) -> std::sync::Arc<str> {
+    let [high, low] = [(); 2].map(|()| u128::from(entropy.draw(Purpose::Identifier)));
+    // Kafka avoids ids that begin with a dash.
+    crate::ids::TopicId(high >> 1 << 64 | low).text().into()
+}
+
 /// The environment that the simulator gives a node while the node handles one event. It has the node's clocks, disk and
 /// random number generator, and the lists that collect the node's output.
 pub struct Env<'a> {

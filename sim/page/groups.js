@@ -51,15 +51,16 @@ function mostRepeated({ run, event }, members, partition) {
 /** @param {ViewContext} context @param {Group} group */
 function generationRow(context, group) {
   const { run, event } = context;
+  const counter = (/** @type {{ type?: string } | null | undefined} */ state) => (state?.type === "consumer" ? "epoch" : "generation");
   const track = timeTrack(context, [group.state], (at) => {
     const state = after(group.state, at);
     if (!state) return { kind: "bad", prefix: "no coordinator has it ", label: "✕" };
-    if (state.state === "Stable") return { kind: "by-2", prefix: "generation ", label: String(state.generation) };
+    if (state.state === "Stable") return { kind: "by-2", prefix: `${counter(state)} `, label: String(state.generation) };
     return state.state === "Empty" ? { kind: "calm", prefix: "empty ", label: "" } : { kind: "waiting", prefix: "rebalancing ", label: "↻" };
   });
   const now = after(group.state, event);
-  const awaited = now?.state === "PreparingRebalance" ? now.members.filter(([, hasJoined]) => !hasJoined).map(([node]) => (node === null ? "an unknown member" : run.name(node))) : [];
-  return trackRow("generation", track, now ? `${now.state}, generation ${now.generation}` : "no coordinator has the group", awaited.length > 0 && h("span", { class: "lacks" }, `waits for ${few(awaited, 1)}`));
+  const awaited = now?.state === "PreparingRebalance" || now?.state === "Reconciling" ? now.members.filter(([, hasJoined]) => !hasJoined).map(([node]) => (node === null ? "an unknown member" : run.name(node))) : [];
+  return trackRow(counter(now), track, now ? `${now.state}, ${counter(now)} ${now.generation}` : "no coordinator has the group", awaited.length > 0 && h("span", { class: "lacks" }, `waits for ${few(awaited, 1)}`));
 }
 
 /** @param {ViewContext} context @param {Group} group @param {Members} members */
@@ -119,6 +120,6 @@ export function groupView(context) {
     h("section", {}, h("h2", {}, `Group ${group.name}`, coordinator !== undefined && h("small", {}, ` coordinator: ${run.name(coordinator)}`)), trackAxis(context), generationRow(context, group)),
     h("section", {}, h("h2", {}, "Owner of each partition"), ...ownerRows(context, group, members)),
     h("section", {}, h("h2", {}, "What each member is doing"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(context, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
-    h("p", { class: "key" }, "∅ no running owner · ■ processing · … joining · ↻ rebalancing · ∞ spinning: a busy loop in poll · removed: no longer in the group, but still has partitions · lag: high watermark minus the committed offset, or else the log start offset"),
+    h("p", { class: "key" }, "∅ no running owner · ■ processing · … joining or revoking · ↻ rebalancing · ∞ spinning: a busy loop in poll · removed: no longer in the group, but still has partitions · lag: high watermark minus the committed offset, or else the log start offset"),
   ];
 }

@@ -17,7 +17,7 @@
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
 /** @typedef {{ group: string, partitions: string[] }} Owns */
-/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
+/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
 /** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
 /** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
 /** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */

@@ -11,6 +11,7 @@ use super::Broker;
 use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
+use crate::error::KafkaError;
 use crate::ids::NodeId;
 use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::describe_acls::DescribeAclsResponse;
@@ -170,18 +171,22 @@ impl Broker {
             (Request::Heartbeat(request), _) => {
                 data.group_coordinator().on_heartbeat(context.requester(), &request, env);
             }
+            (Request::ConsumerGroupHeartbeat(request), _) => {
+                data.group_coordinator().on_consumer_heartbeat(context.requester(), &request, env);
+            }
             (Request::LeaveGroup(request), _) => {
                 data.group_coordinator().on_leave(context.requester(), request, env)
             }
             (Request::OffsetCommit(request), _) => data.on_offset_commit(context, request, env),
-            (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, &request, env),
+            (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, request, env),
 
             // Admin requests about groups.
             (Request::DescribeGroups(request), _) => {
                 env.reply(reply_to, data.group_coordinator().describe(&request.group, version).into());
             }
             (Request::ConsumerGroupDescribe(request), _) => {
-                env.reply(reply_to, data.group_coordinator().describe_consumer_group(&request.group).into());
+                let response = data.group_coordinator().describe_consumer_group(&request.group, env);
+                env.reply(reply_to, response.into());
             }
             (Request::ListGroups(request), _) => env.reply(reply_to, data.groups.list(&request).into()),
             (Request::DeleteGroups(request), _) => {
@@ -250,6 +255,22 @@ impl Broker {
                 env.reply(reply_to, DescribeAclsResponse::without_authorizer().into())
             }
             (Request::DescribeConfigs(request), _) => self.on_describe_configs(reply_to, request, env),
+            (Request::DescribeGroupConfigs(request), _) => {
+                env.reply(reply_to, self.describe_group_configs(&request.group).into())
+            }
+            (request @ Request::AlterGroupConfigs(_), KRaft(control)) => {
+                control.forward(context, request, env)
+            }
+            (Request::AlterGroupConfigs(_), ZooKeeper(_)) => {
+                let outcome = crate::command::refuse(
+                    KafkaError::InvalidRequest,
+                    "With ZooKeeper, a group has no settings.",
+                );
+                env.reply(
+                    reply_to,
+                    crate::messages::group_configs::AlterGroupConfigsResponse { outcome }.into(),
+                );
+            }
             (request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)), _) => {
                 self.on_alter_configs(context, form, request, env)
             }

@@ -20,6 +20,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::describe_configs::{ConfigEntry, DescribeConfigsRequest, DescribeConfigsResponse};
+use crate::messages::group_configs::DescribeGroupConfigsResponse;
 use crate::messages::incremental_alter_configs::{
     ConfigResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
@@ -48,6 +49,15 @@ impl Broker {
                 env.reply(reply_to, data.describe_configs(&request, &describer, of_topic).into());
             }
         }
+    }
+
+    /// Handles DescribeConfigs for a group. Only releases with KRaft have such settings.
+    pub(super) fn describe_group_configs(&self, group: &str) -> DescribeGroupConfigsResponse {
+        let KRaft(control) = &self.control else {
+            return DescribeGroupConfigsResponse { entries: Vec::new() };
+        };
+        let own = control.image().group_settings().remove(group).unwrap_or_default();
+        DescribeGroupConfigsResponse { entries: control.config_describer(&self.data).group(&own) }
     }
 
     /// Handles an AlterConfigs or IncrementalAlterConfigs request.

@@ -51,7 +51,20 @@ impl DataPlane {
 
     /// Appends a coordinator's records to a partition of its internal topic.
     pub(super) fn store_for(&mut self, owner: Owner, store: Store, env: &mut Env<'_>) {
-        let Store { ticket, partition, records, producer, acks, timeout } = store;
+        let Store { ticket, partition, acks, timeout, .. } = store;
+        let append = ForCoordinator {
+            owner,
+            ticket,
+            records: self.records_of(store, env),
+            acks,
+            timeout,
+            own: self.node,
+        };
+        self.replicas.append_for_coordinator(partition, append, env);
+    }
+
+    /// Builds the batch of a coordinator's records.
+    pub(super) fn records_of(&self, Store { records, producer, .. }: Store, env: &Env<'_>) -> RecordSet {
         let record =
             |(key, value)| crate::command::ProducerRecord { key: Some(key), value, headers: Vec::new() };
         let records: Vec<_> = records.into_iter().map(record).collect();
@@ -59,7 +72,6 @@ impl DataPlane {
         if let (Some(producer), RecordSet::Batch(batch)) = (producer, &records) {
             records = crate::log::records::transactional(batch, producer).into();
         }
-        let append = ForCoordinator { owner, ticket, records, acks, timeout, own: self.node };
-        self.replicas.append_for_coordinator(partition, append, env);
+        records
     }
 }

@@ -8,7 +8,8 @@
 //!    UNKNOWN_TOPIC_OR_PARTITION for each partition that is missing from this broker's metadata (rule
 //!    `committed-partition`). Its other partitions are committed. The same applies to transactional commits.
 //! 3. The coordinator's records are appended with `acks=all`. The coordinator is notified when the high watermark has
-//!    passed them or the append has failed.
+//!    passed them or the append has failed. From Kafka 4.0 on, the append does not check `min.insync.replicas`, and the
+//!    coordinator itself waits for the high watermark.
 //! 4. After this broker becomes leader of a `__consumer_offsets` partition, a separate task loads its groups from the
 //!    log. The broker unloads them when it loses leadership or the replica is deleted.
 //!
@@ -20,6 +21,7 @@ use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::Owner;
 use crate::command::Placement;
+use crate::config::StoredSettings;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
@@ -31,8 +33,8 @@ use crate::messages::offset_fetch::OffsetFetchRequest;
 use crate::node::Env;
 use crate::time::Time;
 use crate::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::BTreeMap;
-use std::ops::Deref;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::{Deref, Range};
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the smallest `segment.bytes` that is allowed from that release on.
@@ -55,18 +57,39 @@ pub(super) struct Groups {
     deadline: Option<Time>,
     /// Whether the field `deadline`, which caches the time of the group coordinator's next timeout, is up to date.
     is_deadline_cached: bool,
+    /// For each partition of `__consumer_offsets`: the ticket and the offsets of the new coordinator's batches that are
+    /// not committed yet, oldest first.
+    uncommitted: BTreeMap<i32, VecDeque<(u64, Range<Offset>)>>,
+    /// The version of the metadata cache whose topics the coordinator has.
+    metadata_version: u64,
+    /// The last offset of the metadata log that the broker has read.
+    pub(super) metadata_offset: Offset,
 }
 
 impl Groups {
     /// Wraps a group coordinator. The time of its next timeout is not cached yet.
     pub(super) fn new(coordinator: GroupCoordinator) -> Groups {
-        Groups { coordinator: Arc::new(coordinator), deadline: None, is_deadline_cached: false }
+        Groups {
+            coordinator: Arc::new(coordinator),
+            deadline: None,
+            is_deadline_cached: false,
+            uncommitted: BTreeMap::new(),
+            metadata_version: 0,
+            metadata_offset: Offset::ZERO,
+        }
     }
 
     /// Returns the coordinator for modification, and invalidates the cached deadline.
     pub(super) fn make_mut(&mut self) -> &mut GroupCoordinator {
         self.is_deadline_cached = false;
         Arc::make_mut(&mut self.coordinator)
+    }
+
+    /// Tells the coordinator the cluster's `group.version` and the settings of its groups, if they have changed.
+    pub(super) fn set_cluster(&mut self, group_version: i16, settings: BTreeMap<Arc<str>, StoredSettings>) {
+        if self.cluster() != (group_version > 0, &settings) {
+            self.make_mut().set_cluster(group_version > 0, settings);
+        }
     }
 
     /// Recomputes the cached time of the group coordinator's next timeout, if the coordinator was modified. Called
@@ -88,10 +111,17 @@ impl Deref for Groups {
 }
 
 impl DataPlane {
-    /// Returns the group coordinator, after passing it the current number of partitions of `__consumer_offsets`.
+    /// Returns the group coordinator, after passing it what it needs of the current metadata.
     pub(super) fn group_coordinator(&mut self) -> &mut GroupCoordinator {
         self.count_offsets_partitions();
-        self.groups.make_mut()
+        let (metadata, groups) = (&self.replicas.metadata, &mut self.groups);
+        if groups.is_new()
+            && std::mem::replace(&mut groups.metadata_version, metadata.version()) != metadata.version()
+        {
+            let offset = groups.metadata_offset.0;
+            groups.make_mut().set_topics(metadata.topic_infos(), offset);
+        }
+        groups.make_mut()
     }
 
     /// Handles FindCoordinator, for a group or for a transactional id.
@@ -121,11 +151,10 @@ impl DataPlane {
     pub(super) fn on_offset_fetch(
         &mut self,
         context: RequestContext,
-        request: &OffsetFetchRequest,
+        request: OffsetFetchRequest,
         env: &mut Env<'_>,
     ) {
-        self.count_offsets_partitions();
-        self.groups.on_offset_fetch(context.requester(), request, env);
+        self.group_coordinator().fetch_offsets(context.requester(), request, env);
     }
 
     /// Handles OffsetDelete.
@@ -135,7 +164,7 @@ impl DataPlane {
         request: &OffsetDeleteRequest,
         env: &mut Env<'_>,
     ) {
-        self.count_offsets_partitions();
+        self.group_coordinator();
         let exists = |partition| self.replicas.metadata.contains(partition);
         self.groups.make_mut().on_offset_delete(context.requester(), request, exists, env);
     }
@@ -251,12 +280,12 @@ impl DataPlane {
             return;
         }
         self.count_offsets_partitions();
-        let groups = self.groups.make_mut();
         if leads.is_some() {
-            groups.on_election(partition.partition, env.now);
-        } else {
-            groups.on_resignation(partition.partition, env);
+            return self.groups.make_mut().on_election(partition.partition, env.now);
         }
+        let is_deleted = self.replicas.partition(partition).is_none_or(|replica| !replica.hosted);
+        self.groups.uncommitted.remove(&partition.partition);
+        self.groups.make_mut().resign(partition.partition, is_deleted, env);
     }
 
     /// Removes the groups' committed offsets for partitions that are being deleted.
@@ -284,18 +313,78 @@ impl DataPlane {
                 self.groups.make_mut().suspend_load(load, env.now);
                 break;
             };
-            self.groups.make_mut().finish_load(*load, end, env);
+            let high_watermark =
+                self.replicas.partition(partition).map_or(Offset::ZERO, |replica| replica.high_watermark);
+            for batch in self.group_coordinator().finish_load(*load, end, high_watermark, env) {
+                self.groups.uncommitted.entry(partition.partition).or_default().push_back(batch);
+            }
             env.mark(partition);
         }
-        self.groups.make_mut().on_wake(env);
+        self.group_coordinator().on_wake(env);
     }
 
     /// Appends the group coordinator's pending records, and reports completed appends to it.
     #[inline]
     pub(super) fn serve_groups(&mut self, env: &mut Env<'_>) {
-        if self.groups.wants_to_store() || !self.replicas.stored.is_empty() {
+        if self.groups.is_new() {
+            // A coordinator that has not changed in this step has nothing new to append or to report.
+            if !self.groups.is_deadline_cached || !self.groups.uncommitted.is_empty() {
+                self.serve_shards(env);
+            }
+        } else if self.groups.wants_to_store() || !self.replicas.stored.is_empty() {
             self.store_for_groups(env);
         }
+    }
+
+    /// Appends the batches of the coordinator of Kafka 4.0 and later, and tells it which are committed.
+    pub(super) fn serve_shards(&mut self, env: &mut Env<'_>) {
+        loop {
+            if let Some((ticket, base)) = self.pop_committed() {
+                self.groups.make_mut().on_stored(ticket, Ok(base), env);
+            } else if self.groups.has_marker_results() {
+                for (id, result) in self.groups.make_mut().take_marker_results() {
+                    self.on_offsets_marker_completed(id, result, env);
+                }
+            } else if self.groups.wants_to_store() {
+                for store in self.groups.make_mut().take_stores() {
+                    let (ticket, partition) = (store.ticket, store.partition);
+                    match self.replicas.append_as_leader(
+                        partition,
+                        self.records_of(store, env),
+                        self.node,
+                        env,
+                    ) {
+                        Ok(offsets) => self.await_commit(partition, ticket, offsets),
+                        Err(error) => self.groups.make_mut().on_stored(ticket, Err(error), env),
+                    }
+                }
+            } else {
+                return;
+            }
+        }
+    }
+
+    /// Tells the coordinator when the high watermark has passed its batch with this ticket.
+    pub(super) fn await_commit(&mut self, partition: TopicPartition, ticket: u64, offsets: Range<Offset>) {
+        self.groups.uncommitted.entry(partition.partition).or_default().push_back((ticket, offsets));
+    }
+
+    /// Removes a batch that the high watermark has passed. Returns its ticket and its base offset.
+    fn pop_committed(&mut self) -> Option<(u64, Offset)> {
+        let (topic, responds_at_once) =
+            (self.groups.topic(), self.era.rules.planted_in_groups.responds_before_replication());
+        let (number, batches) = self.groups.uncommitted.iter_mut().find(|(number, batches)| {
+            let led = self
+                .replicas
+                .partition(TopicPartition { topic, partition: **number })
+                .filter(|it| it.is_leader());
+            led.is_some_and(|replica| replica.high_watermark >= batches[0].1.end || responds_at_once)
+        })?;
+        let (number, (ticket, offsets)) = (*number, batches.pop_front()?);
+        if batches.is_empty() {
+            self.groups.uncommitted.remove(&number);
+        }
+        Some((ticket, offsets.start))
     }
 
     fn store_for_groups(&mut self, env: &mut Env<'_>) {

@@ -475,6 +475,10 @@ impl Broker {
             self.data.serve_groups(env);
         }
         self.control.serve(&mut self.data, env);
+        // The control plane may have changed the ISR or the leadership of a partition of `__consumer_offsets`.
+        if self.data.groups.is_new() {
+            self.data.serve_groups(env);
+        }
         self.data.groups.refresh_deadline();
         self.throttle_responses(env);
         self.data.replicas.end_step(env);
@@ -520,6 +524,9 @@ impl Node for Broker {
             NodeCommand::ExpireSession(node) => self.control.expire_session(node, env),
             NodeCommand::EvictMember { group, member } => {
                 self.data.group_coordinator().evict(&group, &member, env)
+            }
+            NodeCommand::RenewSession { group, member } => {
+                self.data.group_coordinator().renew_session(&group, &member, env.now)
             }
             NodeCommand::TimeOutTransaction(id) => {
                 let (coordinator, ids) = self.data.coordinator_and_ids();

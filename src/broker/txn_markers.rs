@@ -10,8 +10,10 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
+use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
+use crate::log::batch::RecordSet;
 use crate::log::records::ControlRecord;
 use crate::messages::complete_describe_producers::CompleteDescribeProducersResponse;
 use crate::messages::describe_producers::{DescribeProducersRequest, ProducerState};
@@ -135,8 +137,55 @@ impl DataPlane {
         }
         self.with_transactions().verifications.on_marker(partition, producer.0);
         let (owner, records) = (Owner::Markers, batch.into());
+        if partition.topic == self.groups.topic() && self.groups.is_new() {
+            return self.write_offsets_marker(ticket, partition, records, (producer.0, committed), env);
+        }
         let append = ForCoordinator { owner, ticket, records, acks: Acks::All, timeout, own };
         self.replicas.append_for_coordinator(partition, append, env);
+    }
+
+    /// Appends a marker to `__consumer_offsets` behind the open batch of the coordinator of Kafka 4.0 and later.
+    fn write_offsets_marker(
+        &mut self,
+        id: u64,
+        partition: TopicPartition,
+        records: RecordSet,
+        end: (i64, bool),
+        env: &mut Env<'_>,
+    ) {
+        /// Whether the marker times out as the coordinator's other writes do, and not after `request.timeout.ms`.
+        const HAS_WRITE_TIMEOUT: &[(Release, bool)] =
+            &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
+        self.groups.make_mut().close_batch(partition.partition);
+        self.serve_shards(env);
+        let appended = match self.groups.coordinates(partition.partition) {
+            true => self.replicas.append_as_leader(partition, records, self.node, env),
+            false => Err(KafkaError::NotCoordinator),
+        };
+        let offsets = match appended {
+            Ok(offsets) => offsets,
+            Err(error) => return self.on_offsets_marker_completed(id, Err(error), env),
+        };
+        let timeout = match self.era.release.look_up(HAS_WRITE_TIMEOUT) == Some(&true) {
+            true => self.config.offsets_commit_timeout,
+            false => self.config.request_timeout,
+        };
+        let ticket =
+            self.groups.make_mut().on_marker_appended(partition.partition, end, id, env.now + timeout);
+        self.await_commit(partition, ticket, offsets);
+    }
+
+    /// Handles the result of a marker in `__consumer_offsets`, from the coordinator of Kafka 4.0 and later.
+    pub(super) fn on_offsets_marker_completed(
+        &mut self,
+        id: u64,
+        result: Result<Offset, KafkaError>,
+        env: &mut Env<'_>,
+    ) {
+        // A transaction coordinator does not retry after the errors of a group coordinator.
+        let retriable =
+            |error| if error == KafkaError::NotCoordinator { KafkaError::NotLeaderOrFollower } else { error };
+        self.on_marker_written(id, result.map_err(retriable), env);
     }
 
     /// Handles the results of appending transaction markers to this broker's logs. Covers every append that has
@@ -155,7 +204,7 @@ impl DataPlane {
         pending.answer.markers[place].1[at].1 = written.err();
         pending.left -= 1;
         let done = if pending.left == 0 { appends.requests.remove(&marker.request) } else { None };
-        if written.is_ok() && marker.partition.topic == self.groups.topic() {
+        if written.is_ok() && marker.partition.topic == self.groups.topic() && !self.groups.is_new() {
             let (partition, producer) = (marker.partition.partition, marker.producer.0);
             self.groups.make_mut().on_transaction_completed(partition, producer, marker.committed, env);
         }

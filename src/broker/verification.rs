@@ -223,7 +223,7 @@ impl DataPlane {
                 env,
             );
         } else {
-            self.groups.make_mut().commit_txn_offsets(requester, request, unknown, None, env);
+            self.group_coordinator().commit_txn_offsets(requester, request, unknown, None, env);
         }
     }
 
@@ -376,7 +376,7 @@ impl DataPlane {
             }
             HeldRequest::Offsets { requester, request, unknown } => {
                 let unverified = refused.first().map(|(_, error)| *error);
-                self.groups.make_mut().commit_txn_offsets(requester, request, unknown, unverified, env);
+                self.group_coordinator().commit_txn_offsets(requester, request, unknown, unverified, env);
             }
         }
     }

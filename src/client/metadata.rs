@@ -366,6 +366,14 @@ impl Metadata {
         self.topic_ids.get(&topic).copied()
     }
 
+    /// Returns the topic that had this id in the last Metadata response.
+    pub(crate) fn topic_with_id(&self, id: TopicId) -> Option<Topic> {
+        self.topic_ids
+            .iter()
+            .find(|(topic, known)| **known == id && self.topics.contains_key(topic))
+            .map(|(topic, _)| *topic)
+    }
+
     /// Returns the partition count of a topic, if it is known.
     pub fn partition_count(&self, topic: Topic) -> Option<i32> {
         self.topics.get(&topic).copied().flatten()

@@ -50,6 +50,11 @@ pub struct ApplicationBehaviour {
     /// Whether the application stops before each commit until it is told to poll again. Its driver uses the pause to
     /// flush a producer.
     pub flushes_before_commit: bool,
+    /// With `group.protocol=consumer`, how long `onPartitionsRevoked` takes in a rebalance.
+    pub revocation_time: Micros,
+    /// With `group.protocol=consumer`, whether the coordinator matches the application's pattern
+    /// (`SubscriptionPattern`).
+    pub matches_at_broker: bool,
 }
 
 /// What a consumer's application does after an exception.

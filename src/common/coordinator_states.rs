@@ -71,3 +71,21 @@ pub enum Reason {
     /// (release-dependent rule `late-member`).
     PutOut,
 }
+
+/// The reason why the epoch of a group of the consumer protocol rises.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum EpochReason {
+    /// A member joined.
+    Joined,
+    /// A member changed its subscription.
+    Subscription,
+    /// A member left or was removed.
+    Removed,
+    /// A subscribed topic was created or deleted, or got more partitions or other racks.
+    Topics,
+    /// Other topics match a regular expression.
+    Pattern,
+    /// Most members prefer another assignor.
+    Assignor,
+}

@@ -22,6 +22,6 @@ pub use application::{AfterException, ApplicationBehaviour, Commits, Processing,
 pub use assignor::{Assignor, CustomAssignment, CustomAssignor};
 pub(crate) use component::Component;
 pub use controller_states::{PartitionState, ReplicaState};
-pub use coordinator_states::{Reason, TransactionState};
+pub use coordinator_states::{EpochReason, Reason, TransactionState};
 pub use internal_topics::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC, is_internal};
 pub use quorum::{OffsetAndEpoch, QuorumConfig, Voter};

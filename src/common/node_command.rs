@@ -61,6 +61,13 @@ pub enum NodeCommand {
     /// Consumer: replace the behaviour of its application. The new behaviour also applies to records that `poll` has
     /// returned but that the application has not started to process.
     SetApplication(Arc<ApplicationBehaviour>),
+    /// Broker: restart the session of a member of a consumer group, as a heartbeat does, and change nothing else.
+    RenewSession {
+        /// The group id.
+        group: Arc<str>,
+        /// The member id.
+        member: Arc<str>,
+    },
     /// Admin tool: create a topic.
     CreateTopic {
         /// The name of the topic.

@@ -1,9 +1,9 @@
 //! A pattern subscription: the consumer reads every topic whose whole name matches, including topics created later.
 //!
-//! Kafka's two internal topics never match (`exclude.internal.topics`, `true` by default).
+//! Kafka's two internal topics never match (`exclude.internal.topics`, `true` by default), unless the coordinator
+//! matches the pattern (KIP-848).
 //!
-//! Left out: `exclude.internal.topics=false`; patterns that brokers match (KIP-848); regular expression features of
-//! Java such as lookahead and lookbehind.
+//! Left out: `exclude.internal.topics=false`; regular expression features of Java such as lookahead and lookbehind.
 
 use super::is_internal;
 use crate::ids::Topic;
@@ -14,6 +14,7 @@ use regex_lite::Regex;
 pub struct TopicPattern {
     text: String,
     whole: Regex,
+    has_internal_topics: bool,
 }
 
 impl PartialEq for TopicPattern {
@@ -29,7 +30,12 @@ impl TopicPattern {
     /// A description of the syntax error, if the text is not a valid regular expression.
     pub fn new(text: &str) -> Result<TopicPattern, String> {
         let whole = Regex::new(&format!("^(?:{text})$")).map_err(|error| error.to_string())?;
-        Ok(TopicPattern { text: text.to_owned(), whole })
+        Ok(TopicPattern { text: text.to_owned(), whole, has_internal_topics: false })
+    }
+
+    /// Returns the pattern as a coordinator applies it.
+    pub(crate) fn with_internal_topics(self) -> TopicPattern {
+        TopicPattern { has_internal_topics: true, ..self }
     }
 
     /// Returns the source text of the pattern.
@@ -39,7 +45,7 @@ impl TopicPattern {
 
     /// Returns whether the pattern matches the whole topic name. An internal topic never matches.
     pub fn matches(&self, topic: Topic) -> bool {
-        !is_internal(topic.name()) && self.whole.is_match(topic.name())
+        (self.has_internal_topics || !is_internal(topic.name())) && self.whole.is_match(topic.name())
     }
 }
 

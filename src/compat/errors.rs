@@ -18,7 +18,8 @@ impl ErrorCode {
     /// Returns the value for a released field: this code, or else one after which clients retry and refresh their
     /// metadata in the same way.
     #[inline]
-    pub(crate) fn closest(self) -> KafkaError {
+    #[doc(hidden)]
+    pub fn closest(self) -> KafkaError {
         self.known().unwrap_or_else(|| match (self.is_retriable(), self.refreshes_metadata()) {
             // Kafka itself makes this replacement for older versions of offset commits.
             _ if self == ErrorCode::GROUP_ID_NOT_FOUND => KafkaError::IllegalGeneration,

@@ -116,6 +116,8 @@ pub struct BrokerConfig {
     pub rack_aware_reads: bool,
     /// The broker setting `group.initial.rebalance.delay.ms`; absent before 0.11 (KIP-134).
     pub group_initial_rebalance_delay: Option<Micros>,
+    /// The settings of the group coordinator of Kafka 4.0 and later.
+    pub groups: super::CoordinatorConfig,
     /// The broker setting `group.min.session.timeout.ms`.
     pub group_min_session_timeout: Micros,
     /// The broker setting `group.max.session.timeout.ms`.
@@ -222,6 +224,7 @@ settings! {
         id: *id,
         quorum_timeouts: QuorumTimeouts::of_broker(values)?,
         transactions: TransactionConfig::of_broker(values)?,
+        groups: super::CoordinatorConfig::of_broker(values)?,
         log_dirs: LogDirsConfig::of_broker(values)?,
         cleaner: CleanerConfig::of_broker(values)?,
         threads: ThreadConfig::of_broker(values)?,
@@ -243,6 +246,7 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
         .iter()
         .chain(BROKER_SETTINGS)
         .chain(super::cleaner::CLEANER_SETTINGS)
+        .chain(super::group::GROUP_SETTINGS)
         .chain(LogDirsConfig::SETTINGS)
         .chain(super::quorum::QUORUM_SETTINGS)
         .chain(super::quota::QUOTA_SETTINGS)

@@ -78,6 +78,10 @@ pub struct GroupConfig {
     pub auto_commit_interval: Micros,
     /// The consumer setting `default.api.timeout.ms`; absent before 2.0 (KIP-266).
     pub api_timeout: Option<Micros>,
+    /// Whether `group.protocol` is `consumer` (KIP-848).
+    pub has_consumer_protocol: bool,
+    /// The consumer setting `group.remote.assignor`.
+    pub remote_assignor: Option<Arc<str>>,
 }
 
 /// Where a consumer starts when it has no valid position (`auto.offset.reset`).
@@ -104,6 +108,8 @@ settings! {
         auto_commit: boolean("enable.auto.commit") else true,
         auto_commit_interval: span("auto.commit.interval.ms") else Micros::ZERO,
         api_timeout: span_if_known("default.api.timeout.ms") else None,
+        has_consumer_protocol: has_consumer_protocol("group.protocol") else false,
+        remote_assignor: text("group.remote.assignor") else None,
         ..
     }
 }
@@ -138,6 +144,29 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
     CONSUMER_SETTINGS.iter().chain(GROUP_SETTINGS).copied()
 }
 
+/// Refuses the settings that the consumer's group protocol does not have (`checkUnsupportedConfigsPostProcess`).
+fn check_protocol(values: &Values<'_>, group: &GroupConfig, era: &Era) -> Result<(), ConfigError> {
+    const CLASSIC_ONLY: &[&str] =
+        &["partition.assignment.strategy", "heartbeat.interval.ms", "session.timeout.ms"];
+    if group.has_consumer_protocol && !era.rules.group_coordinator.is_new() {
+        let expected =
+            "`classic`, or a client of Kafka 4.0 or later: before, the consumer protocol was a preview";
+        return Err(values.not_simulated("group.protocol", expected));
+    }
+    let (unsupported, expected) = match group.has_consumer_protocol {
+        true => (
+            CLASSIC_ONLY,
+            "no value with `group.protocol=consumer`, where the broker decides this (in a step, `null` removes a setting)",
+        ),
+        false if !era.rules.group_coordinator.is_new() => return Ok(()),
+        false => (&["group.remote.assignor"][..], "no value, unless `group.protocol` is `consumer`"),
+    };
+    let is_set = |name: &&&str| {
+        values.all_given().iter().any(|(given, value)| given == **name && !value.trim().is_empty())
+    };
+    unsupported.iter().find(is_set).map_or(Ok(()), |name| Err(values.refuse(name, expected)))
+}
+
 impl ConsumerConfig {
     /// Builds the settings of a consumer: the defaults of its release, overridden by `settings`.
     ///
@@ -146,6 +175,7 @@ impl ConsumerConfig {
     pub fn new(era: &Era, settings: &[(String, String)]) -> Result<ConsumerConfig, ConfigError> {
         let values = Values::over_defaults(ConfigKind::Consumer, era, settings)?;
         let group = read_group(&values)?;
+        check_protocol(&values, &group, era)?;
         if group.id.is_some() && group.heartbeat_interval >= group.session_timeout {
             // Kafka's `Heartbeat` class throws IllegalArgumentException unless the heartbeat interval is less than the
             // session timeout.

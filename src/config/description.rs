@@ -110,6 +110,25 @@ impl<'a> ConfigDescriber<'a> {
         self.listed(ConfigKind::Broker, set).into_iter().map(entry).collect()
     }
 
+    /// Returns the settings of a group. `own` has those that are set for the group.
+    pub fn group(&self, own: &StoredSettings) -> Vec<ConfigEntry> {
+        let entry = |time: super::GroupTime| {
+            let (name, config_type) = (time.name(), ConfigType::Int);
+            let of_group =
+                own.get(name).map(|value| synonym(name, value.trim(), ConfigSource::Group, config_type));
+            let synonyms: Vec<_> =
+                of_group.into_iter().chain(self.synonyms(&format!("group.{name}"), config_type)).collect();
+            config_entry(
+                name,
+                synonyms.first().and_then(|first| first.value.clone()),
+                config_type,
+                false,
+                synonyms,
+            )
+        };
+        super::GroupTime::all_in(self.era).map(entry).collect()
+    }
+
     /// Lists the cluster-wide dynamic defaults.
     pub fn cluster_defaults(&self) -> Vec<ConfigEntry> {
         let (source, settings) = &self.sources[1];

@@ -24,6 +24,7 @@ mod counterpart;
 mod definition;
 mod description;
 mod dynamic;
+mod group;
 mod internal;
 mod log_dirs;
 mod near;
@@ -49,6 +50,8 @@ pub(crate) use dynamic::{
     StoredSettings, has_dynamic_broker_settings, needs_restart_in_simulation, objection_to_broker_value,
     validate_broker_values,
 };
+pub(crate) use group::GroupTime;
+pub use group::{CoordinatorConfig, ServerAssignor};
 pub use log_dirs::LogDirsConfig;
 pub(crate) use log_dirs::ONLY_DIRECTORY;
 pub use prefixed::is_passed_on;

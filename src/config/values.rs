@@ -6,6 +6,7 @@
 //! used. For example, `log.roll.ms` takes precedence over `log.roll.hours`.
 
 use super::definition::{DefaultValue, Definition};
+use super::group::{MigrationPolicy, ServerAssignor};
 use super::near::nearest;
 use super::topic::{CleanupPolicy, SMALL_SEGMENTS};
 use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, Ratio, ThrottledReplicas, is_passed_on};
@@ -46,6 +47,14 @@ macro_rules! settings {
     };
 }
 pub(super) use settings;
+
+/// Returns the items of a list.
+fn items(text: &str) -> impl Iterator<Item = &str> {
+    text.trim_matches(['[', ']'])
+        .split(',')
+        .map(|item| item.trim().trim_matches('\''))
+        .filter(|item| !item.is_empty())
+}
 
 /// Parses a validated boolean value as `ConfigDef.parseType` does: ignoring case and surrounding spaces.
 pub(crate) fn parse_boolean(text: &str) -> bool {
@@ -343,9 +352,43 @@ impl<'a> Values<'a> {
             there.find(|(name, ..)| *name == class).map(|(_, assignor, _)| assignor.clone())
         };
         self.read_simulated(names, EXPECTED, |text| {
-            let classes = text.trim_matches(['[', ']']).split(',').map(str::trim);
+            let classes = text.trim_matches(['[', ']']).split(',').map(|item| item.trim().trim_matches('\''));
             classes.map(known).collect::<Option<Vec<Assignor>>>()
         })
+    }
+
+    /// Reads a duration, unless it has its default.
+    pub(super) fn given_span(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
+        self.without_defaults().span(names).map(Some)
+    }
+
+    /// Reads a list of group protocols, and returns whether it has `consumer`.
+    pub(super) fn has_consumer_protocol(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
+        Ok(self.first(names).map(|(_, text)| items(text).any(|name| name.eq_ignore_ascii_case("consumer"))))
+    }
+
+    /// Reads `group.consumer.assignors`. Only Kafka's built-in assignors are supported.
+    pub(super) fn server_assignors(
+        &self,
+        names: &[&str],
+    ) -> Result<Option<Vec<ServerAssignor>>, ConfigError> {
+        let all =
+            self.read_simulated(names, "a list of Kafka's built-in assignors: `uniform`, `range`", |text| {
+                items(text)
+                    .map(ServerAssignor::parse)
+                    .collect::<Option<Vec<_>>>()
+                    .filter(|all| !all.is_empty() || !self.is_given(names[0]))
+            });
+        Ok(all?.filter(|all| !all.is_empty()))
+    }
+
+    /// Reads `group.consumer.migration.policy`.
+    pub(super) fn migration_policy(&self, names: &[&str]) -> Result<Option<MigrationPolicy>, ConfigError> {
+        Ok(self.first(names).map(|(_, text)| {
+            let allows =
+                |direction| [direction, "bidirectional"].iter().any(|name| text.eq_ignore_ascii_case(name));
+            MigrationPolicy { upgrades: allows("upgrade"), downgrades: allows("downgrade") }
+        }))
     }
 
     /// Reads `replica.selector.class`, and returns whether it is `RackAwareReplicaSelector`.

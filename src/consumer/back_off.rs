@@ -3,10 +3,12 @@
 //! 1. Within one call to `poll`, `commitSync` or `close`, the back-off doubles up to `retry.backoff.max.ms`. The
 //!    back-off ends when that call returns.
 //! 2. The back-off after a failed heartbeat doubles until a heartbeat succeeds.
-//! 3. Before 3.7 there is no `retry.backoff.max.ms`, and every back-off is `retry.backoff.ms`.
+//! 3. With `group.protocol=consumer`, every back-off doubles until its request succeeds.
+//! 4. Before 3.7 there is no `retry.backoff.max.ms`, and every back-off is `retry.backoff.ms`.
 
 use super::Consumer;
 use super::application::Doing;
+use super::member::Member;
 use crate::node::Env;
 use crate::time::Time;
 
@@ -29,12 +31,22 @@ pub(super) enum Failed {
     Offsets,
 }
 
+impl Member {
+    /// Ends the back-off of a member with `group.protocol=consumer`, after a request of this kind has succeeded.
+    pub(super) fn on_success(&mut self, kind: Failed) {
+        if !self.membership.is_classic() {
+            self.attempts.in_call[kind as usize] = 0;
+        }
+    }
+}
+
 impl Consumer {
     /// Counts a failed coordinator request, and returns the time at which its back-off ends.
     pub(super) fn retry_at(&mut self, failed: Failed, env: &mut Env<'_>) -> Time {
         let (retry, usual) = (self.retry, env.now + self.config.retry_backoff);
         let member = self.member_mut();
         let call_ends = match member.application.doing {
+            _ if !member.membership.is_classic() => Time::NEVER,
             Doing::Polls { until } => until,
             Doing::Commits { .. } | Doing::Closes => member.commit_until,
             Doing::Nothing | Doing::Works { .. } => return usual,
@@ -58,7 +70,11 @@ impl Consumer {
     pub(super) fn back_off_heartbeat(&mut self, env: &mut Env<'_>) {
         let retry = self.retry;
         let member = self.member_mut();
-        member.membership.set_next_heartbeat(env.now + retry.wait(member.attempts.heartbeats, env.entropy));
+        let retry_at = env.now + retry.wait(member.attempts.heartbeats, env.entropy);
+        match member.membership.is_classic() {
+            true => member.membership.set_next_heartbeat(retry_at),
+            false => member.membership.on_failed_heartbeat(retry_at),
+        }
         member.attempts.heartbeats += 1;
     }
 }

@@ -22,12 +22,13 @@ use super::position_validation::can_validate;
 use super::subscription_state::{FetchState, Position};
 use super::{Consumer, member::Member};
 use crate::command::{CommitError, Delivery};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::messages::ApiKey;
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
 use crate::node::{Effect, Env};
+use crate::note::{ClientNote, Note};
 use crate::rules::failed_commit::Refusal;
 use crate::time::{Micros, Time};
 
@@ -47,13 +48,14 @@ impl AutoCommit {
     }
 
     /// Restarts the auto-commit interval at `now`.
-    pub(super) fn reset(&mut self, now: Time) {
+    fn reset(&mut self, now: Time) {
         *self = AutoCommit::new(self.interval, now);
     }
 
-    /// Moves the consumer's next auto-commit earlier by the duration `by`.
-    pub(super) fn advance(&mut self, by: Micros) {
-        self.due_at = self.due_at - by;
+    /// Restarts the interval after a rebalance. The first time, it is shorter by `ahead`, which then becomes zero.
+    pub(super) fn restart(&mut self, now: Time, ahead: &mut Micros) {
+        self.reset(now);
+        self.due_at = self.due_at - std::mem::take(ahead);
     }
 
     /// Returns whether an auto-commit is due at `now`, and remembers `now` as the time of the last check.
@@ -73,6 +75,9 @@ impl Consumer {
     pub(super) fn commit_if_due(&mut self, env: &mut Env<'_>) {
         let retry_at = env.now + self.config.retry_backoff;
         let member = self.member_mut();
+        if member.awaits_auto_commit() {
+            return;
+        }
         let Some(timer) = &mut member.auto_commit else { return };
         if !timer.is_due_at(env.now) {
             return;
@@ -195,21 +200,38 @@ impl Consumer {
         let blocks_before_join = self.era.rules.commit_before_joining.is_synchronous();
         let member = self.member_mut();
         let refusal = match error {
-            None => return self.end_commit(sent, Ok(()), env),
+            None => {
+                member.on_success(Failed::Offsets);
+                return self.end_commit(sent, Ok(()), env);
+            }
             // After these OffsetCommit errors, the member must look up its group coordinator again.
             Some(
-                KafkaError::NotCoordinator
+                error @ (KafkaError::NotCoordinator
                 | KafkaError::CoordinatorNotAvailable
-                | KafkaError::RequestTimedOut,
+                | KafkaError::RequestTimedOut),
             ) => {
                 member.membership.on_lost(ApiKey::OffsetCommit, env.now);
-                return self.on_commit_lost(sent, env);
+                return match member.membership.is_classic() {
+                    true => self.on_commit_lost(sent, env),
+                    false => self.try_again(sent, CommitError::Kafka(error), env),
+                };
             }
             Some(error @ KafkaError::CoordinatorLoadInProgress) => {
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
-            Some(error @ KafkaError::UnknownTopicOrPartition) if tries_again => {
+            Some(error @ KafkaError::UnknownTopicOrPartition)
+                if tries_again && (member.membership.is_classic() || sent.commit != Commit::BeforeJoin) =>
+            {
                 return self.try_again(sent, CommitError::Kafka(error), env);
+            }
+            // With the consumer protocol, only a heartbeat's response changes the member's state.
+            Some(error) if !member.membership.is_classic() => {
+                let is_unknown = error == KafkaError::UnknownMemberId;
+                return self.end_commit(
+                    sent,
+                    Err(if is_unknown { CommitError::Failed } else { CommitError::Kafka(error) }),
+                    env,
+                );
             }
             Some(KafkaError::RebalanceInProgress) => Refusal::Rebalance,
             Some(KafkaError::UnknownMemberId | KafkaError::IllegalGeneration) => {
@@ -234,6 +256,16 @@ impl Consumer {
         self.end_commit(sent, Err(thrown), env);
     }
 
+    /// Handles STALE_MEMBER_EPOCH. Only the commit before a reconciliation is retried, with the member's new epoch.
+    pub(super) fn on_stale_commit(&mut self, sent: PendingCommit, env: &mut Env<'_>) {
+        let (api, error) = (ApiKey::OffsetCommit.name(), ErrorCode::STALE_MEMBER_EPOCH.newest_name());
+        env.note(|| Note::Client(ClientNote::EpochRefused { api, epoch: sent.generation, error }));
+        match sent.commit == Commit::BeforeJoin && self.member_mut().membership.is_in_reconciliation() {
+            true => self.try_again(sent, CommitError::Failed, env),
+            false => self.end_commit(sent, Err(CommitError::Failed), env),
+        }
+    }
+
     /// Handles an offset commit whose outcome is unknown because the connection to the coordinator was lost.
     pub(super) fn on_commit_lost(&mut self, sent: PendingCommit, env: &mut Env<'_>) {
         self.try_again(sent, CommitError::Disconnected, env);
@@ -254,7 +286,9 @@ impl Consumer {
                 member.membership.wait(env.now);
             }
             _ => {
-                if let (Commit::Auto, Some(timer)) = (sent.commit, &mut member.auto_commit) {
+                if let (Commit::Auto, Some(timer)) = (sent.commit, &mut member.auto_commit)
+                    && member.membership.is_classic()
+                {
                     timer.due_at = timer.due_at.min(retry_at);
                 }
                 self.end_commit(sent, Err(error), env);
@@ -264,6 +298,9 @@ impl Consumer {
 
     /// Called when a coordinator lookup has failed. Fails the asynchronous commits that were waiting for that lookup.
     pub(super) fn fail_waiting_commits(&mut self, env: &mut Env<'_>) {
+        if !self.member_mut().membership.is_classic() {
+            return;
+        }
         for sent in self.member_mut().take_waiting_commits() {
             self.try_again(sent, CommitError::Disconnected, env);
         }
@@ -302,7 +339,8 @@ impl Consumer {
         }
         member.positions_asked = Some(generation);
         let group = member.membership.group().clone();
-        let request = OffsetFetchRequest { group, partitions: Some(partitions), require_stable: true };
+        let request =
+            OffsetFetchRequest { member: None, group, partitions: Some(partitions), require_stable: true };
         member.enqueue(request.into(), RequestPurpose::Positions(generation));
         Time::NEVER
     }
@@ -323,6 +361,7 @@ impl Consumer {
         if let Some(error) = answer.error.or(refused) {
             return self.on_positions_refused(error, env);
         }
+        member.on_success(Failed::Offsets);
         for (partition, committed) in answer.partitions {
             if let Ok(committed) = committed {
                 self.begin_at(partition, &committed, env);
@@ -332,7 +371,12 @@ impl Consumer {
 
     fn on_positions_refused(&mut self, error: KafkaError, env: &mut Env<'_>) {
         let Member { membership, .. } = self.member_mut();
-        if error == KafkaError::NotCoordinator {
+        if error == KafkaError::UnknownMemberId && !membership.is_classic() {
+            membership.fail_next_poll(error.into());
+        }
+        if error == KafkaError::NotCoordinator
+            || (error == KafkaError::CoordinatorNotAvailable && !membership.is_classic())
+        {
             membership.on_lost(ApiKey::OffsetFetch, env.now);
         } else {
             // OffsetFetch failed with another error, such as COORDINATOR_LOAD_IN_PROGRESS or UNSTABLE_OFFSET_COMMIT.

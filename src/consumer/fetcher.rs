@@ -55,7 +55,10 @@ impl Consumer {
         let mut unknown = false;
         let mut readers = std::mem::take(&mut self.targets);
         let refreshes_metadata = self.era.rules.preferred_replica.is_given_up();
-        for assigned in &mut self.subscriptions.partitions {
+        let revoking = self.member.as_ref().map_or(&[][..], |member| member.membership.revoking());
+        for assigned in
+            self.subscriptions.partitions.iter_mut().filter(|it| !revoking.contains(&it.partition))
+        {
             let had_preferred_replica = assigned.preferred_replica.is_some_and(|(_, until)| env.now <= until);
             match read_replica(assigned, self.rule.tracks_epochs(), &self.client.metadata, env.now) {
                 ReadReplica::From(from) if readers.iter().all(|known| known.node != from.node) => {
@@ -96,7 +99,10 @@ impl Consumer {
             self.client.version(from.node, ApiKey::Fetch).expect("every release supports the Fetch API");
         let call = self.client.next_call();
         self.wanted.clear();
-        for assigned in &mut self.subscriptions.partitions {
+        let revoking = self.member.as_ref().map_or(&[][..], |member| member.membership.revoking());
+        for assigned in
+            self.subscriptions.partitions.iter_mut().filter(|it| !revoking.contains(&it.partition))
+        {
             let read_here = match read_replica(assigned, tracks, &self.client.metadata, env.now) {
                 ReadReplica::From(replica) => replica.node == from.node,
                 ReadReplica::Unknown | ReadReplica::Nobody => false,

@@ -10,6 +10,7 @@
 //!
 //! Left out: in Kafka's consumer, the polling thread waits for each coordinator response in a separate blocking call.
 
+mod consumer_protocol;
 mod coordinator_client;
 
 use super::Consumer;
@@ -24,6 +25,7 @@ use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::{ApiKey, Request, Response};
+use crate::node::random_member_id;
 use crate::node::{Effect, Env};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
@@ -58,6 +60,8 @@ pub struct Member {
     pub(super) before_join_until: Time,
     /// The time of the next exception, if every `poll` throws because an asynchronous commit was fenced.
     pub(super) throws_again_at: Time,
+    /// When `onPartitionsRevoked` returns, while the application's thread is inside it.
+    listener_returns_at: Option<Time>,
     /// The fetched records that `poll` has not returned to the application yet.
     pub(super) held: VecDeque<Held>,
     outbox: VecDeque<(Request, RequestPurpose)>,
@@ -165,6 +169,14 @@ impl Member {
         self.is_closed
     }
 
+    /// Returns when `onPartitionsRevoked` returns, while the application's thread is inside it.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn listener_returns_at(&self) -> Option<Time> {
+        self.listener_returns_at
+    }
+
     /// Returns when this member and its application were created. Subscribing after `unsubscribe` creates new ones.
     pub fn created_at(&self) -> Time {
         self.created_at
@@ -210,6 +222,7 @@ impl Member {
             commit_until: Time::NEVER,
             before_join_until: Time::NEVER,
             throws_again_at: Time::ZERO,
+            listener_returns_at: None,
             held: VecDeque::new(),
             outbox: VecDeque::new(),
             calls: Vec::new(),
@@ -252,9 +265,19 @@ impl Member {
         all.any(|about| matches!(about, RequestPurpose::Commit(sent) if sent.commit == commit))
     }
 
+    /// Whether a member with `group.protocol=consumer` has an unfinished auto-commit, which delays the next one.
+    pub(super) fn awaits_auto_commit(&self) -> bool {
+        !self.membership.is_classic()
+            && (self.has_pending(Commit::Auto) || self.has_pending(Commit::BeforeJoin))
+    }
+
     /// Makes the group member ignore the responses to its in-flight OffsetCommit requests of one kind, such as
     /// auto-commits. The argument `commit` selects the kind.
     pub(super) fn forget_commit(&mut self, commit: Commit) {
+        if !self.membership.is_classic() {
+            self.outbox
+                .retain(|(_, about)| !matches!(about, RequestPurpose::Commit(sent) if sent.commit == commit));
+        }
         for (_, about) in &mut self.calls {
             if matches!(about, RequestPurpose::Commit(sent) if sent.commit == commit) {
                 *about = RequestPurpose::Former;
@@ -332,8 +355,15 @@ impl Consumer {
                 self.subscribe(topics, env);
             }
             MemberCommand::SubscribeToPattern(pattern) => {
-                self.client.metadata.want_matching(pattern);
+                let is_remote = self.behaviour.matches_at_broker && self.config.group.has_consumer_protocol;
+                let remote = is_remote.then(|| pattern.text().into());
+                self.client.metadata.want_matching(if is_remote {
+                    pattern.with_internal_topics()
+                } else {
+                    pattern
+                });
                 self.subscribe(self.client.metadata.matching().unwrap_or_default(), env);
+                self.member_mut().membership.set_pattern(remote);
             }
             // The commands below need group state, so ignore them if the consumer has none yet.
             _ if self.member.is_none() => {}
@@ -373,6 +403,7 @@ impl Consumer {
         match &mut self.member {
             Some(member) if !member.is_closed => {
                 member.membership.subscribe(topics);
+                member.membership.set_pattern(None);
                 member.subscribed_at = now;
                 member.application.set_polling(true, now);
             }
@@ -380,6 +411,12 @@ impl Consumer {
                 let (heartbeat, commit) = self.ahead;
                 self.become_member(topics, now).begin_ahead(heartbeat);
                 self.member_mut().commits_ahead = commit;
+                if self.config.group.has_consumer_protocol {
+                    let has_left = self.member_id.is_some();
+                    let id = self.member_id.get_or_insert_with(|| random_member_id(env.entropy)).clone();
+                    let assignor = self.config.group.remote_assignor.clone();
+                    self.member_mut().membership.use_consumer_protocol(id, assignor, has_left);
+                }
             }
         }
     }
@@ -411,7 +448,11 @@ impl Consumer {
     pub(super) fn unsubscribe(&mut self, env: &mut Env<'_>) {
         let member = self.member_mut();
         let request = member.membership.unsubscribe();
-        member.enqueue_membership_request(request);
+        match request {
+            Some(leave @ Request::ConsumerGroupHeartbeat(_)) => member.enqueue(leave, RequestPurpose::Former),
+            request => member.enqueue_membership_request(request),
+        }
+        member.listener_returns_at = None;
         member.application.doing = Doing::Nothing;
         member.is_closed = true;
         self.apply_rebalance_events(env);

@@ -15,13 +15,18 @@
 //! 4. A background thread sends heartbeats, and leaves the group if the application stops polling (`heartbeat`).
 //! 5. A static member that another process has replaced is fenced, and `poll` throws (`fencing`).
 //!
+//! That is the classic protocol. `consumer_protocol` and `reconciliation` describe a member with
+//! `group.protocol=consumer`, whose generation is its member epoch.
+//!
 //! Left out: exceptions from the application's rebalance listener, ignoring a heartbeat response from an older
 //! generation (KAFKA-9823), and races between the two threads (KAFKA-8104, KAFKA-9140).
 
 mod assignment;
+mod consumer_protocol;
 mod fencing;
 mod heartbeat;
 mod join;
+mod reconciliation;
 
 use super::assignor::{Assignor, AssignorState, NO_GENERATION, RebalanceProtocol, protocol_of};
 pub use super::rebalance_event::RebalanceEvent;
@@ -32,6 +37,9 @@ use crate::messages::find_coordinator::FindCoordinatorRequest;
 use crate::messages::{ApiKey, Request};
 use crate::rules::failed_commit::Then;
 use crate::time::{Micros, Time};
+use consumer_protocol::ConsumerProtocol;
+#[doc(hidden)]
+pub use consumer_protocol::{FencedEpoch, MemberState};
 pub(super) use fencing::FencedPolls;
 use fencing::Fencing;
 use std::collections::BTreeMap;
@@ -112,6 +120,8 @@ pub struct Membership {
     coordinator: Option<(BrokerId, NodeId)>,
     /// Whether a FindCoordinator request is pending.
     finds_coordinator: bool,
+    /// When a member with `group.protocol=consumer` last found its coordinator.
+    found_at: Time,
     /// Whether the consumer assigns partitions manually, and uses the group only for offsets.
     is_alone: bool,
     /// Whether the last coordinator lookup was made for an asynchronous commit or an auto-commit.
@@ -144,6 +154,7 @@ pub struct Membership {
     /// The times of the first and the latest JoinGroup request of the rebalance that is in progress.
     join_requests: Option<(Time, Time)>,
     last_rebalance: Option<(i32, (Time, Time))>,
+    consumer_protocol: Option<Box<ConsumerProtocol>>,
 }
 
 impl Membership {
@@ -159,6 +170,7 @@ impl Membership {
             chosen: None,
             coordinator: None,
             finds_coordinator: false,
+            found_at: Time::ZERO,
             is_alone: false,
             looked_up_to_commit: false,
             waiting: None,
@@ -181,6 +193,7 @@ impl Membership {
             fencing: Fencing::default(),
             join_requests: None,
             last_rebalance: None,
+            consumer_protocol: None,
         }
     }
 
@@ -244,7 +257,12 @@ impl Membership {
 
     /// Whether the member needs to rejoin its group (`rejoinNeededOrPending`).
     fn wants_to_join(&self) -> bool {
-        !self.is_alone && (self.rejoin_needed || self.topics_differ || self.joined != self.topics)
+        match self.member_state() {
+            Some(state) => state != MemberState::Stable,
+            None => {
+                !self.is_alone && (self.rejoin_needed || self.topics_differ || self.joined != self.topics)
+            }
+        }
     }
 
     /// Returns whether the member is about to rejoin its group: the next call to [`Self::poll`] will revoke its
@@ -252,12 +270,18 @@ impl Membership {
     pub fn is_about_to_join(&self, now: Time) -> bool {
         let is_free = self.waiting.is_none_or(|waiting| waiting == Waiting::Lost);
         let may_ask = is_free && now >= self.not_before && self.coordinator.is_some();
-        may_ask && self.wants_to_join() && self.needs_join_prepare
+        may_ask && self.wants_to_join() && self.needs_join_prepare && self.is_classic()
+    }
+
+    /// Whether the consumer does not use the consumer protocol.
+    #[inline]
+    pub(super) fn is_classic(&self) -> bool {
+        self.consumer_protocol.is_none()
     }
 
     /// Whether the member revokes all its partitions before it rejoins (the eager protocol).
     pub fn is_eager(&self) -> bool {
-        self.protocol == RebalanceProtocol::Eager
+        self.protocol == RebalanceProtocol::Eager && self.is_classic()
     }
 
     /// Returns the end of the back-off for coordinator requests.
@@ -288,7 +312,8 @@ impl Membership {
     /// Returns the member id and generation for an offset commit, or `None` if the member is not in the state `Stable`
     /// (`generationIfStable`).
     pub fn committing(&self) -> Option<(Name, i32)> {
-        (self.phase == Phase::Stable || self.is_alone).then(|| (self.member.clone(), self.generation))
+        (self.phase == Phase::Stable || self.is_alone || !self.is_classic())
+            .then(|| (self.member.clone(), self.generation))
     }
 
     /// `client.id`.
@@ -330,6 +355,9 @@ impl Membership {
     pub fn on_find_coordinator(&mut self, found: Result<(BrokerId, NodeId), KafkaError>, now: Time) {
         self.finds_coordinator = false;
         match found {
+            Ok(coordinator) if !self.is_classic() => {
+                (self.coordinator, self.found_at) = (Some(coordinator), now);
+            }
             Ok(coordinator) => {
                 self.coordinator = Some(coordinator);
                 self.session_ends_at = now + self.settings.session_timeout;
@@ -415,7 +443,8 @@ impl Membership {
 
     fn lose_coordinator(&mut self, now: Time) {
         self.coordinator = None;
-        self.not_before = now + self.settings.retry_backoff;
+        // With the consumer protocol, the back-off is between two lookups.
+        self.not_before = if self.is_classic() { now } else { self.found_at } + self.settings.retry_backoff;
     }
 
     /// Handles UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION by resetting the member's generation and member id. Some Kafka

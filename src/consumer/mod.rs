@@ -96,6 +96,8 @@ pub struct Consumer {
     /// The consumer's group membership and offset commit state. `None` until the consumer subscribes, or until a
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
+    /// With `group.protocol=consumer`, the member id that the consumer has chosen. It outlasts `unsubscribe`.
+    member_id: Option<Arc<str>>,
     /// How much earlier than configured a group member sends its first heartbeat (first value) and its first
     /// auto-commit (second value). This keeps simulated consumers from all acting at the same time.
     ahead: (Micros, Micros),
@@ -148,6 +150,7 @@ impl Consumer {
             behaviour: Arc::default(),
             released_options: Arc::default(),
             member: None,
+            member_id: None,
             ahead: Default::default(),
             config,
         }

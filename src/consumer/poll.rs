@@ -16,6 +16,8 @@
 //! The heartbeat thread sends heartbeats, and leaves the group if the application does not poll for
 //! `max.poll.interval.ms`.
 //!
+//! With `group.protocol=consumer`, `member/consumer_protocol.rs` replaces step 1 and the heartbeat thread.
+//!
 //! Left out: Kafka's heartbeat thread checks its timers every `retry.backoff.ms`, whereas here they fire exactly on
 //! time.
 
@@ -33,7 +35,7 @@ use crate::error::KafkaError;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
-use crate::time::Time;
+use crate::time::{Micros, Time};
 
 impl Consumer {
     /// Runs the heartbeat thread and the application's thread until both block, and computes the next wake-up time.
@@ -63,9 +65,13 @@ impl Consumer {
             }
         };
         self.leave_coordinator(env);
+        if !self.member_mut().membership.is_classic() {
+            self.run_network_thread(env);
+            wake_at = wake_at.min(self.commits_again_at());
+        }
         wake_at = wake_at.min(self.send_waiting(env)).min(self.member_mut().application.next_done_at());
         self.apply_rebalance_events(env);
-        let in_background = self.member_mut().membership.deadline();
+        let in_background = self.member_mut().membership.deadline().max(env.now);
         self.wake_at = wake_at.min(in_background).min(self.client.deadline(env.now));
     }
 
@@ -100,13 +106,19 @@ impl Consumer {
     /// Returns whether `poll` is blocked in the synchronous offset commit that the consumer makes before it rejoins its
     /// group (`maybeAutoCommitOffsetsSync`).
     fn is_blocked_by_commit(&self) -> bool {
-        let is_committing = self.member.as_ref().is_some_and(|member| member.is_committing_before_join());
+        let is_committing = self
+            .member
+            .as_ref()
+            .is_some_and(|member| member.is_committing_before_join() && member.membership.is_classic());
         is_committing && self.era.rules.commit_before_joining.is_synchronous()
     }
 
     fn run_in_background(&mut self, env: &mut Env<'_>) {
         let interval = self.config.group.max_poll_interval;
         let member = self.member_mut();
+        if !member.membership.is_classic() {
+            return self.run_network_thread(env);
+        }
         let request = member.membership.background(env.now);
         if request.as_ref().is_some_and(|request| request.api() == ApiKey::LeaveGroup) {
             env.note(|| Note::Client(ClientNote::PollTimedOut { interval }));
@@ -126,14 +138,21 @@ impl Consumer {
         }
         self.handle_join_responses(env);
         self.apply_rebalance_events(env);
+        let is_classic = self.member_mut().membership.is_classic();
+        if !is_classic && let Some(returns_at) = self.run_listener(env) {
+            return Some(returns_at);
+        }
         if self.member_mut().application.has_ended() {
             return None;
         }
-        let mut again = until;
-        let waits_for_commit = self.poll_coordinator(env);
+        // With the consumer protocol, `poll` wakes in time to restart the timer of `max.poll.interval.ms`.
+        let half_interval = Micros(self.config.group.max_poll_interval.0 / 2);
+        let mut again = if is_classic { until } else { until.min(env.now + half_interval) };
+        let waits_for_commit = is_classic && self.poll_coordinator(env);
         let rule = self.era.rules.poll_while_joining;
         let membership = &self.member_mut().membership;
-        let is_settled = membership.is_settled();
+        // With the consumer protocol, `poll` never waits for the group.
+        let is_settled = !is_classic || membership.is_settled();
         let knows_coordinator = membership.coordinator().is_some();
         if !is_settled {
             again =
@@ -165,7 +184,7 @@ impl Consumer {
             if !is_settled && member.membership.phase() != Phase::Unjoined {
                 again = again.min(rule.looks_again(member.membership.heartbeat_at()));
             }
-            if let Some(timer) = &member.auto_commit {
+            if let Some(timer) = member.auto_commit.filter(|_| !member.awaits_auto_commit()) {
                 again = again.min(env.now + timer.wait());
             }
             again = again.min(fetches);
@@ -373,10 +392,10 @@ impl Consumer {
             let member =
                 self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
             let rule = self.era.rules.paused_records;
-            let next = member
-                .held
-                .iter()
-                .position(|held| !paused(held) || env.decide(rule, |rule| rule.are_dropped()));
+            let next = member.held.iter().position(|held| {
+                !member.membership.revoking().contains(&held.partition)
+                    && (!paused(held) || env.decide(rule, |rule| rule.are_dropped()))
+            });
             let Some(mut held) = next.and_then(|next| member.held.remove(next)) else { break };
             let partition = held.partition;
             let Some(assigned) = self.subscriptions.find(partition) else { continue };

@@ -10,11 +10,15 @@
 //! 3. Waiting for replication: the queue remembers what the coordinator must do after each write, until the broker
 //!    reports the result of the append.
 //!
+//! The group coordinator of Kafka 4.0 and later batches its writes (`runtime.rs`), and has timers by key (`timers.rs`).
+//!
 //! A coordinator never reads or writes a log itself. The code in `broker/coordinator_log.rs` does that for it.
 
 mod load;
 mod ownership;
 mod revisions;
+mod runtime;
+mod timers;
 mod write_queue;
 
 pub use crate::common::is_internal;
@@ -23,6 +27,8 @@ pub(crate) use ownership::{LoadState, OwnedPartitions};
 pub(crate) use revisions::RevisedMap;
 #[doc(hidden)]
 pub use revisions::Revisions;
+pub(crate) use runtime::{Entry, Limits, Runtime, Write};
+pub(crate) use timers::Timers;
 pub(crate) use write_queue::WriteQueue;
 
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};

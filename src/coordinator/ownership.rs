@@ -20,13 +20,16 @@ pub(crate) enum LoadState {
     /// - The broker becomes the partition's leader again after its replica was deleted, while the load state is still
     ///   `Removed` (rule `removed-coordinator`).
     Stuck,
+    /// The group coordinator of Kafka 4.0 or later could not load the partition. It tries again in the next leader
+    /// epoch.
+    Failed,
 }
 
 impl LoadState {
     fn may_follow(self, previous: LoadState) -> bool {
         match self {
             LoadState::Loading => false,
-            LoadState::Active => previous == LoadState::Loading,
+            LoadState::Active | LoadState::Failed => previous == LoadState::Loading,
             LoadState::Removed => previous != LoadState::Loading,
             LoadState::Stuck => matches!(previous, LoadState::Loading | LoadState::Removed),
         }
@@ -50,6 +53,9 @@ impl<Epoch: Copy> OwnedPartitions<Epoch> {
     /// Makes the coordinator the owner of a partition of its internal topic, which it must then load. Returns false if
     /// the coordinator already owned the partition.
     pub fn start_loading(&mut self, partition: i32, epoch: Epoch) -> bool {
+        if self.state(partition) == Some(LoadState::Failed) {
+            self.partitions.remove(&partition);
+        }
         let Entry::Vacant(entry) = self.partitions.entry(partition) else { return false };
         entry.insert((LoadState::Loading, epoch));
         true

@@ -117,7 +117,7 @@ reasons! {
          each request in one step.",
     Transactions("transactions"): "Only the main changes to transactions are simulated. This bug is not: every release behaves \
          like the newest ones.",
-    NewProtocol("new-protocol"): "The group protocol of KIP-848 is not implemented yet.",
+    NewProtocol("new-protocol"): "The consumer with group.protocol=consumer is simulated from 4.0 on, and without this bug.",
     Compaction("compaction"): "Log compaction is simulated without this bug: every release behaves like the newest ones.",
     Retention("retention"): "Retention is simulated without this bug: every release behaves like the newest ones.",
     Directories("directories"): "Brokers with several log directories are simulated without this bug: every release behaves \
@@ -129,7 +129,7 @@ reasons! {
     LiveSettings("live-settings"): "Dynamic broker settings are simulated only for KRaft clusters.",
     Mixed("mixed"): "A simulated node cannot change its release during a run.",
     Migration("migration"): "The migration from ZooKeeper to KRaft is not simulated.",
-    NewCoordinator("new-coordinator"): "The new group coordinator of 4.0 is not implemented: every simulated release uses the old one.",
+    NewCoordinator("new-coordinator"): "The group coordinator of 4.0 is simulated without this bug: every release behaves like the newest ones.",
     Ensemble("ensemble"): "ZooKeeper is simulated as one server, which never loses data and expires a session in one step.",
     NoCause("no-cause"): "No fault or setting that the simulator supports triggers the bug in an affected release.",
 }

@@ -1,29 +1,23 @@
-//! The group coordinator of one broker (`GroupCoordinator`): request validation, Heartbeat, LeaveGroup and timers.
-//!
-//! - Heartbeat and LeaveGroup get UNKNOWN_MEMBER_ID if the group or the member is unknown.
-//! - A Heartbeat from an old generation gets ILLEGAL_GENERATION. A valid Heartbeat gets REBALANCE_IN_PROGRESS while the
-//!   group is in the state `PreparingRebalance`.
-//! - A valid LeaveGroup removes the member, and the group rebalances (rule `leave-rebalance`).
-//!
-//! A fenced static member (KIP-345) gets FENCED_INSTANCE_ID before any other check. A `group.instance.id` that no
-//! member has may fail the request too (rule `unknown-instance`).
+//! The group coordinator of one broker (`GroupCoordinator`): which groups it serves, its writes and its timers, and the
+//! entry of Heartbeat and LeaveGroup.
 
-use super::admin::Deletion;
-use super::join::{NEW_MEMBER_JOIN_TIMEOUT, StaticRejoin};
-use super::metadata::{Group, GroupState, Member};
-use super::offsets::Commit;
+use super::consumer::{ClassicReply, Task, Timeout, TimerKey};
+use super::join::StaticRejoin;
+use super::metadata::{Group, Member};
+use super::offsets::{Commit, StableFetch};
 use super::rebalance::Reason;
 use super::records::Key;
+use super::shards::{Change, Kind, Shards};
 use super::table::GroupTable;
 use super::{Name, OFFSETS_TOPIC, partition_for, sync};
 use crate::config::BrokerConfig;
-use crate::coordinator::{LoadState, OwnedPartitions, WriteQueue, is_valid_id};
+use crate::coordinator::{LoadState, OwnedPartitions, Runtime, Write, WriteQueue, is_valid_id};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::Response;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
-use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeavingMember, LeftMember};
+use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeftMember};
 use crate::messages::produce::Acks;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
@@ -53,8 +47,19 @@ pub(super) enum OnAppend {
     /// When the append completes, the coordinator marks the offsets of a TxnOffsetCommit as written, and responds to
     /// the request.
     TxnCommit { producer_id: i64, commit: Commit },
-    /// When the append of the tombstones completes, the coordinator responds to DeleteGroups or OffsetDelete.
-    Delete(Deletion),
+    /// The coordinator sends this response, or the error of the append. This and the following are used from Kafka 4.0
+    /// on.
+    Reply(Requester, Box<Response>),
+    /// If the append has failed, a JoinGroup or SyncGroup request that is still waiting gets the error.
+    Waiting(Requester),
+    /// The coordinator responds to an OffsetFetch request that requires stable offsets.
+    Fetch(Box<StableFetch>),
+    /// The coordinator responds to a classic member of a consumer group.
+    Classic(Box<ClassicReply>),
+    /// If the append has failed, this timer fires again.
+    Timer(Box<(TimerKey, Task)>),
+    /// The coordinator reports the result for the transaction marker with this id.
+    Marker(u64),
 }
 
 /// The group coordinator of one broker.
@@ -78,10 +83,10 @@ pub struct GroupCoordinator {
     /// The groups to which a producer's open transaction has committed offsets, by partition of `__consumer_offsets`
     /// and producer id (`openGroupsForProducer`). The offsets may have been deleted since.
     pub(super) in_transactions: BTreeMap<(i32, i64), BTreeSet<Name>>,
-    /// The groups that an offset commit has created since the last write to their partition of
-    /// `__consumer_offsets`, by partition. From Kafka 4.0 on, describing and listing read the state as of that write.
-    pub(super) unwritten: BTreeMap<i32, BTreeSet<Name>>,
+    /// The writes of the coordinator up to Kafka 3.9.
     pub(super) writes: WriteQueue<(Name, OnAppend)>,
+    /// The further state of the coordinator from Kafka 4.0 on.
+    pub(super) shards: Shards,
 }
 
 /// The context that the group coordinator passes to a consumer group for one request or timer. It gives access to the
@@ -92,6 +97,7 @@ pub(super) struct GroupContext<'a, 'e> {
     pub topic: Topic,
     pub partitions: i32,
     pub writes: &'a mut WriteQueue<(Name, OnAppend)>,
+    pub runtime: &'a mut Runtime<Change, (Name, OnAppend)>,
     pub env: &'a mut Env<'e>,
 }
 
@@ -143,8 +149,14 @@ impl GroupContext<'_, '_> {
     /// (`storeGroup`).
     pub fn store_group(&mut self, group: &Group, assignments: &BTreeMap<Name, Bytes>, on_append: OnAppend) {
         let key = Key::Group { group: group.name.clone() }.write();
-        let value = group.to_record(assignments).write(self.era);
-        self.store(&group.name, vec![(key, Some(value))], on_append);
+        let (name, records) = (&group.name, vec![(key, Some(group.to_record(assignments).write(self.era)))]);
+        if !self.era.rules.group_coordinator.is_new() {
+            return self.store(name, records, on_append);
+        }
+        let changes = vec![Change::Classic { group: name.clone(), is_simple: group.protocol_type.is_none() }];
+        let event = (!matches!(on_append, OnAppend::Nothing)).then(|| (name.clone(), on_append));
+        let write = Write { records, producer: None, changes, event };
+        self.runtime.write(partition_for(name, self.partitions), write, self.env.now);
     }
 
     /// Emits a diagnostic event about a consumer group.
@@ -167,14 +179,23 @@ impl GroupCoordinator {
             owned: OwnedPartitions::new(),
             groups: GroupTable::default(),
             in_transactions: BTreeMap::new(),
-            unwritten: BTreeMap::new(),
+            shards: Shards::new(Topic::new(OFFSETS_TOPIC), config, &era.rules),
             writes: WriteQueue::new(),
         }
     }
 
-    /// Returns a group, if this coordinator owns it.
+    /// Returns a group, if this coordinator owns it. For a group of the consumer protocol, it has only the offsets.
     pub fn group(&self, name: &str) -> Option<&Group> {
         self.groups.get(name)
+    }
+
+    /// Returns a group, unless it has been deleted or is a consumer group.
+    pub(super) fn classic_group(&self, name: &str) -> Option<&Group> {
+        self.groups.get(name).filter(|_| self.is_classic(name))
+    }
+
+    fn is_classic(&self, name: &str) -> bool {
+        !self.is_new() || matches!(self.shards.newest.get(name), Some(Kind::Classic { .. }))
     }
 
     /// Returns the groups that this coordinator owns, sorted by group id.
@@ -211,12 +232,12 @@ impl GroupCoordinator {
 
     /// Takes the writes to `__consumer_offsets` that were queued since the last call. The broker must append them.
     pub fn take_stores(&mut self) -> Vec<Store> {
-        self.writes.take_unsent()
+        if self.is_new() { self.shards.runtime.take_unsent() } else { self.writes.take_unsent() }
     }
 
     /// Returns whether the group coordinator has queued any write for the broker to append.
     pub fn wants_to_store(&self) -> bool {
-        self.writes.has_unsent()
+        self.writes.has_unsent() || self.shards.runtime.has_unsent()
     }
 
     /// Returns the offsets topic, `__consumer_offsets`.
@@ -238,7 +259,7 @@ impl GroupCoordinator {
         match self.owned.state(self.partition_of(group)) {
             Some(LoadState::Active | LoadState::Removed) => Ok(()),
             Some(LoadState::Loading | LoadState::Stuck) => Err(self.era.rules.loading_group.error(asks)),
-            None => Err(Some(KafkaError::NotCoordinator)),
+            Some(LoadState::Failed) | None => Err(Some(KafkaError::NotCoordinator)),
         }
     }
 
@@ -250,23 +271,38 @@ impl GroupCoordinator {
         self.check_ownership(group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))
     }
 
-    /// Looks up a consumer group. Returns the group together with the [`GroupContext`] that its request handlers and
+    /// Looks up a classic group. Returns the group together with the [`GroupContext`] that its request handlers and
     /// timers need.
     pub(super) fn group_with_context<'a, 'e>(
         &'a mut self,
         group: &str,
         env: &'a mut Env<'e>,
     ) -> Option<(&'a mut Group, GroupContext<'a, 'e>)> {
-        let group = self.groups.get_mut(group)?;
+        let group = self.is_classic(group).then(|| self.groups.get_mut(group))??;
         let (config, era) = (&*self.config, &*self.era);
         let (topic, partitions) = (self.topic, self.partitions);
-        Some((group, GroupContext { config, era, topic, partitions, writes: &mut self.writes, env }))
+        Some((
+            group,
+            GroupContext {
+                config,
+                era,
+                topic,
+                partitions,
+                writes: &mut self.writes,
+                runtime: &mut self.shards.runtime,
+                env,
+            },
+        ))
     }
 
-    /// Creates an empty group with this id, unless the group exists.
-    pub(super) fn get_or_add(&mut self, name: &Name, env: &Env<'_>) {
-        if !self.groups.contains(name) {
-            self.groups.insert(Group::new(name.clone(), env.wall));
+    /// Creates an empty classic group with this id, unless a group has it. No record is written, so from Kafka 4.0 on
+    /// reads see the group when the next write to its partition is committed.
+    pub(super) fn get_or_add(&mut self, name: &Name, env: &mut Env<'_>) {
+        if !self.is_new() {
+            self.table_entry(name, env);
+        } else if self.shards.newest.get(name).is_none() {
+            self.operate(name, env, |operation| operation.create_classic_group(false).map(|()| None))
+                .expect("a new group fits");
         }
         self.schedule_cleanup(env.now);
     }
@@ -278,14 +314,23 @@ impl GroupCoordinator {
         } else {
             self.check_ownership(&request.group, Asks::Heartbeat)
         };
-        let error = match refused {
-            Err(error) => error,
-            Ok(()) => match self.group_with_context(&request.group, env) {
-                Some((group, mut context)) => group.heartbeat(request, &mut context).err(),
-                None => Some(KafkaError::UnknownMemberId),
-            },
+        if let Err(error) = refused {
+            return env.reply(requester.to, HeartbeatResponse { error }.into());
+        }
+        if self.consumer_group(&request.group).is_some() {
+            return self.heartbeat_consumer_group(requester, request, env);
+        }
+        let error = match self.group_with_context(&request.group, env) {
+            Some((group, mut context)) => group.heartbeat(request, &mut context).err(),
+            None => Some(KafkaError::UnknownMemberId),
         };
-        env.reply(requester.to, HeartbeatResponse { error }.into());
+        let response = HeartbeatResponse { error }.into();
+        match error {
+            None | Some(KafkaError::RebalanceInProgress) => {
+                self.reply_after_writes(&request.group, requester, response, env)
+            }
+            Some(_) => env.reply(requester.to, response),
+        }
     }
 
     /// Handles LeaveGroup.
@@ -298,6 +343,9 @@ impl GroupCoordinator {
         if let Err(error) = refused {
             let response = LeaveGroupResponse { error, members: Vec::new() };
             return env.reply(requester.to, response.for_version(requester.version).into());
+        }
+        if self.consumer_group(&request.group).is_some() {
+            return self.leave_consumer_group(requester, &request, env);
         }
         let mut members = Vec::with_capacity(request.members.len());
         for leaving in request.members {
@@ -313,62 +361,96 @@ impl GroupCoordinator {
         {
             group.rebalance_without(Reason::Left, &mut context);
         }
-        let response = LeaveGroupResponse { error: None, members };
-        env.reply(requester.to, response.for_version(requester.version).into());
+        let response = LeaveGroupResponse { error: None, members }.for_version(requester.version).into();
+        match self.classic_group(&request.group) {
+            Some(_) => self.reply_after_writes(&request.group, requester, response, env),
+            None => env.reply(requester.to, response),
+        }
     }
 
     /// Handles the result of an append to `__consumer_offsets`: the base offset of the batch, or an error.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let Some((name, on_append)) = self.writes.complete(ticket) else { return };
-        if stored.is_ok() && !self.unwritten.is_empty() {
-            self.unwritten.remove(&self.partition_of(&name));
+        if self.is_new() {
+            return self.on_batch_stored(ticket, stored, env);
         }
-        if let OnAppend::TxnCommit { producer_id, commit } = on_append {
-            return self.on_txn_commit_stored(&name, producer_id, commit, stored, env);
+        match self.writes.complete(ticket) {
+            Some((name, OnAppend::TxnCommit { producer_id, commit })) => {
+                self.on_txn_commit_stored(&name, producer_id, commit, stored, env);
+            }
+            Some((name, OnAppend::Commit(commit))) => self.on_offsets_stored(&name, commit, stored, env),
+            Some((name, on_append)) => self.complete_classic(&name, on_append, stored, env),
+            None => {}
         }
-        if let OnAppend::Delete(deletion) = on_append {
-            return self.on_deletion_stored(&name, deletion, stored, env);
-        }
-        if let OnAppend::Commit(commit) = on_append {
-            return self.on_offsets_stored(&name, commit, stored, env);
-        }
+    }
+
+    /// Continues the rebalance of a classic group after an append.
+    pub(super) fn complete_classic(
+        &mut self,
+        name: &str,
+        on_append: OnAppend,
+        stored: Result<Offset, KafkaError>,
+        env: &mut Env<'_>,
+    ) {
         // Do nothing if this coordinator no longer has the group. Another broker may have become the group's
         // coordinator while the append was pending.
-        let Some((group, mut context)) = self.group_with_context(&name, env) else { return };
-        match on_append {
-            OnAppend::Assign { generation, assignments } => {
+        let Some((group, mut context)) = self.group_with_context(name, env) else { return };
+        match (on_append, stored) {
+            (OnAppend::Assign { generation, assignments }, _) => {
                 group.on_assignment_stored(generation, assignments, stored, &mut context)
             }
-            OnAppend::StaticRejoin(rejoined) => {
+            (OnAppend::StaticRejoin(rejoined), _) => {
                 group.complete_static_rejoin(
                     rejoined,
                     stored.map(|_| ()).map_err(sync::group_write_error),
                     &mut context,
                 );
             }
-            OnAppend::Nothing | OnAppend::Commit(_) | OnAppend::TxnCommit { .. } | OnAppend::Delete(_) => {}
+            (OnAppend::Waiting(requester), Err(error)) => group.fail_request(requester, error, &mut context),
+            _ => {}
+        }
+    }
+
+    /// Lets a JoinGroup or SyncGroup request fail if the writes before it do, as long as it is waiting.
+    pub(super) fn await_writes(&mut self, name: &Name, requester: Requester, env: &mut Env<'_>) {
+        let waits = |member: &Member| [member.joins, member.syncs].contains(&Some(requester));
+        if self.must_wait(name, env)
+            && self.classic_group(name).is_some_and(|group| group.members.iter().any(waits))
+        {
+            self.after_writes(name, OnAppend::Waiting(requester), env);
         }
     }
 
     /// Returns the time at which the next timer of the coordinator or of a group fires.
     pub fn deadline(&self) -> Option<Time> {
         let own = self.load_at.into_iter().chain(self.next_cleanup_at);
-        own.chain(self.groups.deadline()).min()
+        own.chain(self.groups.deadline())
+            .chain(self.shards.runtime.deadline())
+            .chain(self.shards.timers.deadline())
+            .min()
     }
 
     /// Runs the timers that are due: those of each group, and the check for expired offsets.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         for name in self.groups.due(env.now) {
-            if let Some((group, mut context)) = self.group_with_context(&name, env) {
-                group.on_wake(&mut context);
+            match self.group_with_context(&name, env) {
+                Some((group, mut context)) => group.on_wake(&mut context),
+                // The timer is left from a classic group that has been converted or deleted.
+                None => self.table_entry(&name, env).replace_members(Group::new(name.clone(), env.wall)),
             }
         }
+        self.wake_shards(env);
         self.clean_up(env);
     }
 
     /// Removes a member as if its session had timed out, even if it is waiting for a rebalance.
     pub(crate) fn evict(&mut self, name: &Name, id: &Name, env: &mut Env<'_>) {
-        let Some((group, mut context)) = self.group_with_context(name, env) else { return };
+        let Some((group, mut context)) = self.group_with_context(name, env) else {
+            return self.run_task(
+                (name.clone(), Some((id.clone(), Timeout::Session))),
+                Task::Remove(None),
+                env,
+            );
+        };
         if group.pending.remove(id).is_some() {
             group.try_complete_join(&mut context);
         } else if let Some(member) = group.member_mut(id) {
@@ -382,150 +464,6 @@ impl GroupCoordinator {
             group.remove_member(id, Reason::Silent, &mut context);
             group.rebalance_without(Reason::Silent, &mut context);
         }
-    }
-}
-
-impl Group {
-    /// Checks that a request is from a current member of the group (`validateMember`).
-    pub(super) fn validate_member(
-        &self,
-        id: &str,
-        instance: Option<&Name>,
-        context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
-        if self.is_fenced(id, instance) {
-            return Err(KafkaError::FencedInstanceId);
-        }
-        let is_unknown = !self.has(id)
-            || instance.is_some()
-                && self.static_member(instance).is_none()
-                && context.env.decide(context.era.rules.unknown_instance, |rule| rule.is_refused());
-        if is_unknown { Err(KafkaError::UnknownMemberId) } else { Ok(()) }
-    }
-
-    fn heartbeat(
-        &mut self,
-        request: &HeartbeatRequest,
-        context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
-        self.validate_member(&request.member, request.instance.as_ref(), context)?;
-        let syncing = self.state == GroupState::CompletingRebalance;
-        let is_old = request.generation != self.generation;
-        if is_old && context.era.rules.heartbeat_generation.is_checked(syncing) {
-            return Err(KafkaError::IllegalGeneration);
-        }
-        match self.state {
-            GroupState::CompletingRebalance => {
-                context.era.rules.heartbeat_while_syncing.error().map_or(Ok(()), Err)?;
-                self.restart_session(&request.member, context);
-                Ok(())
-            }
-            GroupState::PreparingRebalance => {
-                self.restart_session(&request.member, context);
-                Err(KafkaError::RebalanceInProgress)
-            }
-            GroupState::Stable | GroupState::Empty => {
-                self.restart_session(&request.member, context);
-                Ok(())
-            }
-        }
-    }
-
-    fn leave(
-        &mut self,
-        leaving: &LeavingMember,
-        context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
-        let LeavingMember { member, instance, .. } = leaving;
-        let rebalances_now = !context.era.rules.leave_rebalance.is_per_request();
-        if self.pending.remove(member).is_some() {
-            if rebalances_now {
-                self.try_complete_join(context);
-            }
-            return Ok(());
-        }
-        // An operator removes a static member by its `group.instance.id` alone.
-        let by_instance = self.static_member(instance.as_ref()).filter(|_| member.is_empty());
-        let id = by_instance.unwrap_or_else(|| member.clone());
-        self.validate_member(&id, instance.as_ref(), context)?;
-        self.remove_member(&id, Reason::Left, context);
-        if rebalances_now {
-            self.rebalance_without(Reason::Left, context);
-        }
-        Ok(())
-    }
-
-    /// Restarts a member's session timeout.
-    pub(super) fn restart_session(&mut self, id: &str, context: &GroupContext<'_, '_>) {
-        if let Some(member) = self.member_mut(id) {
-            member.expires_at = Some(context.env.now + member.session_timeout);
-        }
-    }
-
-    /// Starts a member's session timer after the coordinator has sent the member its JoinGroup response. Because of a
-    /// bug in Kafka 2.4.1, that release may not start the timer for a new member (rule `first-session`).
-    pub(super) fn start_session(&mut self, id: &str, context: &GroupContext<'_, '_>) {
-        let rule = context.era.rules.first_session;
-        if let Some(member) = self.member_mut(id) {
-            let session = member.session_timeout;
-            let measured = rule.is_measured(member.is_new, session, NEW_MEMBER_JOIN_TIMEOUT);
-            member.expires_at = measured.then_some(context.env.now + session);
-            member.is_new = false;
-        }
-    }
-
-    /// Starts the five-minute timeout after which the coordinator removes a new member whose JoinGroup is still
-    /// unanswered. Releases before 2.1.1 have no such timeout (rule `new-member`).
-    pub(super) fn start_join_timeout(&mut self, id: &str, context: &GroupContext<'_, '_>) {
-        let expires = context.era.rules.new_member.expires_while_joining();
-        if let Some(member) = self.member_mut(id) {
-            member.expires_at = expires.then_some(context.env.now + NEW_MEMBER_JOIN_TIMEOUT);
-        }
-    }
-
-    fn on_wake(&mut self, context: &mut GroupContext<'_, '_>) {
-        let now = context.env.now;
-        if self.join.is_some_and(|join| join.at() <= now) {
-            self.on_join_delay_over(context);
-        }
-        if self.sync_expires_at.is_some_and(|at| at <= now) {
-            self.on_sync_expired(context);
-        }
-        let expired: Vec<Name> =
-            self.pending.iter().filter(|(_, at)| **at <= now).map(|(id, _)| id.clone()).collect();
-        for id in expired {
-            self.pending.remove(&id);
-            self.try_complete_join(context);
-        }
-        let put_out = self.put_out.len();
-        self.put_out.retain(|_, ends| *ends > now);
-        if self.put_out.len() < put_out {
-            self.rebalance_without(Reason::PutOut, context);
-        }
-        let is_due = |member: &&Member| member.expires_at.is_some_and(|at| at <= now);
-        let due: Vec<Name> = self.members.iter().filter(is_due).map(|member| member.id.clone()).collect();
-        for id in due {
-            // Look the member up again, because removing an earlier member in this loop may have started a new
-            // generation. A new generation can remove other members or restart their sessions.
-            let Some(member) = self.member_mut(&id) else { continue };
-            if member.expires_at.is_none_or(|at| at > now) {
-                continue;
-            }
-            member.expires_at = None;
-            if !member.is_waiting() {
-                self.remove_member(&id, Reason::Silent, context);
-                self.rebalance_without(Reason::Silent, context);
-            }
-        }
-    }
-
-    /// Sends the response to a request.
-    pub(super) fn respond(
-        context: &mut GroupContext<'_, '_>,
-        requester: Requester,
-        response: impl Into<Response>,
-    ) {
-        context.env.reply(requester.to, response.into());
     }
 }
 

@@ -8,7 +8,8 @@
 //!    also remove the unused groups (rule `unused-group`).
 //!
 //! Each removal is written as a tombstone, and the coordinator does not wait for the append. If a tombstone is lost,
-//! the record is loaded again later, and the next check writes the tombstone again.
+//! the record is loaded again later, and the next check writes the tombstone again. `shard_deletion.rs` has what
+//! differs from Kafka 4.0 on.
 
 use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend};
@@ -70,20 +71,23 @@ impl GroupCoordinator {
     }
 
     fn remove_expired(&mut self, env: &mut Env<'_>) {
-        let (now, retention) = (env.wall, self.config.offsets_retention);
-        let rule = self.era.rules.offset_expiry;
+        if self.is_new() {
+            return Vec::from_iter(self.groups.names().cloned())
+                .iter()
+                .for_each(|name| self.expire_logged(name, env));
+        }
+        let (now, retention, rule) = (env.wall, self.config.offsets_retention, self.era.rules.offset_expiry);
         self.remove_offsets(OffsetsRemoval::Expired, env, |group| {
-            let runs = rule.runs(group.users());
-            let is_over = |partition: &TopicPartition, known: &CommittedRecord| {
-                group.is_expired(runs, *partition, known, retention, now)
-            };
-            let expired = group.offsets.iter().filter(|(partition, known)| is_over(partition, known));
-            expired.map(|(partition, _)| *partition).collect()
+            group.expired(rule.runs(group.users()), retention, now)
         });
     }
 
     /// Removes the committed and pending offsets of deleted partitions from all groups.
     pub fn on_deleted_partitions(&mut self, deleted: &[TopicPartition], env: &mut Env<'_>) {
+        if self.is_new() {
+            let names = Vec::from_iter(self.groups.names().cloned());
+            return names.iter().for_each(|name| self.delete_logged_offsets(name, deleted, env));
+        }
         let has_pending = |group: &Group| deleted.iter().any(|partition| group.is_pending(*partition));
         let has_tombstones = self.groups.iter().any(has_pending)
             && env.decide(self.era.rules.deleted_offsets, DeletedOffsets::has_tombstones);
@@ -153,7 +157,26 @@ impl Group {
         });
     }
 
-    fn users(&self) -> Users {
+    /// Removes the committed and pending offsets of these partitions.
+    pub(super) fn remove_offsets(&mut self, partitions: &[TopicPartition]) {
+        for partition in partitions {
+            if self.offsets.remove(partition).is_some() {
+                self.changes.count(*partition);
+            }
+        }
+        self.remove_pending_offsets(|partition| partitions.contains(partition));
+    }
+
+    /// Returns the partitions whose offsets have expired.
+    pub(super) fn expired(&self, runs: Runs, retention: Micros, now: Timestamp) -> Vec<TopicPartition> {
+        let expired = self
+            .offsets
+            .iter()
+            .filter(|(partition, known)| self.is_expired(runs, **partition, known, retention, now));
+        expired.map(|(partition, _)| *partition).collect()
+    }
+
+    pub(super) fn users(&self) -> Users {
         match (&self.protocol_type, self.state) {
             (None, _) => Users::Simple,
             (Some(_), GroupState::Empty) => Users::Gone,
@@ -182,7 +205,7 @@ impl Group {
 
     /// Whether the partition has an offset commit that is still waiting to be replicated, or whose transaction has not
     /// ended yet.
-    fn is_pending(&self, partition: TopicPartition) -> bool {
+    pub(super) fn is_pending(&self, partition: TopicPartition) -> bool {
         self.pending_commits.contains_key(&partition) || self.is_unstable(partition)
     }
 }

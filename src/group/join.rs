@@ -16,6 +16,7 @@ use super::Name;
 use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::rebalance::Reason;
+use super::shards::Change;
 use crate::coordinator::{fits_string_field, is_valid_id};
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
@@ -61,8 +62,13 @@ impl GroupCoordinator {
         }
         let name = request.group.clone();
         let is_new = request.member.is_empty();
-        if is_new {
-            self.get_or_add(&name, env);
+        match self.consumer_group(&name) {
+            Some(group) if !group.members.is_empty() => {
+                return self.join_consumer_group(requester, &request, env);
+            }
+            _ if self.is_new() => self.prepare_classic_group(&name, is_new, env),
+            _ if is_new => self.get_or_add(&name, env),
+            _ => {}
         }
         let Some((group, mut context)) = self.group_with_context(&name, env) else {
             return env.reply(requester.to, refused(&request.member, KafkaError::UnknownMemberId).into());
@@ -78,6 +84,26 @@ impl GroupCoordinator {
             context.env.reply(requester.to, refused(&member, error).into());
         }
         group.try_complete_join(&mut context);
+        self.await_writes(&name, requester, env);
+    }
+
+    /// Removes a consumer group without members, and writes an empty classic group if a new member needs one. For a
+    /// member that has an id, Kafka removes the consumer group only from its memory.
+    fn prepare_classic_group(&mut self, name: &Name, is_member_new: bool, env: &mut Env<'_>) {
+        if self.classic_group(name).is_some() {
+            return;
+        }
+        let is_consumer_group = self.consumer_group(name).is_some();
+        let prepared = self.operate(name, env, |operation| {
+            match (is_member_new, is_consumer_group) {
+                (true, true) => operation.delete_group().and_then(|()| operation.create_classic_group(true)),
+                (true, false) => operation.create_classic_group(true),
+                (false, true) => operation.change(Change::Removal(name.clone()), None),
+                (false, false) => Ok(()),
+            }
+            .map(|()| None)
+        });
+        prepared.expect("an empty group can be replaced");
     }
 
     /// Returns the error with which a request is rejected before it reaches its group, and whether the response has the

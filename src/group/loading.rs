@@ -14,6 +14,8 @@
 //! 5. When this broker loses leadership, it drops the groups. Waiting JoinGroup and SyncGroup requests get
 //!    NOT_COORDINATOR.
 //!
+//! From Kafka 4.0 on, `shard_loading.rs` replaces the steps 2 to 4.
+//!
 //! Partitions are loaded one after another, and the time depends on their size (`coordinator/load.rs`). In a compacted
 //! partition, batches without records are skipped, including control batches whose marker was removed.
 //!
@@ -23,19 +25,18 @@
 //! - Kafka 0.11.0.0 caches a group from the first buffer that contains the group (rule `loaded-groups`). What it does
 //!   with the group's newer state from later buffers is not simulated.
 
-use super::coordinator::{GroupContext, GroupCoordinator};
+use super::coordinator::GroupCoordinator;
 use super::metadata::{CommittedRecord, Group};
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
-use super::{Name, join, partition_for};
+use super::shard_loading::Uncommitted;
+use super::{Name, partition_for};
 use crate::coordinator::{Load, LoadState, LoadSummary, NEXT_STEP};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::log::records::{ControlRecord, TRANSACTIONAL};
-use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::schema::Malformed;
-use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::time::{Time, Timestamp};
@@ -180,26 +181,52 @@ impl GroupCoordinator {
 
     /// Finishes loading a `__consumer_offsets` partition. If the load took any simulated time, reports its size and
     /// duration in a diagnostic event for each group of the partition.
-    pub(crate) fn finish_load(&mut self, load: Load, end: End, env: &mut Env<'_>) {
+    pub(crate) fn finish_load(
+        &mut self,
+        load: Load,
+        end: End,
+        high_watermark: Offset,
+        env: &mut Env<'_>,
+    ) -> Uncommitted {
         let partition = TopicPartition { topic: self.topic(), partition: load.partition };
         let (reading, summary) = load.finish(end, env.now);
-        self.on_loaded(partition.partition, &reading, env);
-        let Some(LoadSummary { bytes, records, took }) = summary else { return };
+        let uncommitted = self.load(partition.partition, &reading, high_watermark, env);
+        let Some(LoadSummary { bytes, records, took }) = summary else { return uncommitted };
         for name in self.groups.names().filter(|name| self.partition_of(name) == partition.partition) {
             env.note(|| {
                 Note::Group(name.clone(), GroupNote::OffsetsPartitionRead { partition, bytes, records, took })
             });
         }
+        uncommitted
     }
 
     /// Loads groups and offsets into the coordinator's cache from the batches of a `__consumer_offsets` partition.
     ///
-    /// A malformed record stops the loading. The coordinator still serves the partition, but only with the groups and
-    /// offsets that it had already cached.
+    /// A malformed record stops the loading. Up to Kafka 3.9 the coordinator still serves the partition, but only with
+    /// the groups and offsets that it had already cached.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
+        self.load(partition, reading, Offset(i64::MAX), env);
+    }
+
+    fn load(
+        &mut self,
+        partition: i32,
+        reading: &Reading,
+        high_watermark: Offset,
+        env: &mut Env<'_>,
+    ) -> Uncommitted {
+        let mut uncommitted = Vec::new();
+        match self.is_new() {
+            true => uncommitted = self.load_shard(partition, reading, high_watermark, env),
+            false => self.load_cache(partition, reading, env),
+        }
+        self.schedule_next_load(env.now);
+        uncommitted
+    }
+
+    fn load_cache(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
         let is_stuck = reading.end == End::Never;
         self.owned.transition(partition, if is_stuck { LoadState::Stuck } else { LoadState::Active });
-        self.schedule_next_load(env.now);
         let era = Arc::clone(&self.era);
         let mut loaded = Loaded::default();
         for (index, buffer) in reading.buffers.iter().enumerate() {
@@ -239,42 +266,38 @@ impl GroupCoordinator {
 
     /// Unloads the groups of a `__consumer_offsets` partition that this broker has stopped leading.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
+        self.resign(partition, false, env);
+    }
+
+    /// Like [`GroupCoordinator::on_resignation`]. `is_deleted` says whether the broker's replica has been deleted.
+    pub(crate) fn resign(&mut self, partition: i32, is_deleted: bool, env: &mut Env<'_>) {
         if !self.owned.resign(partition) {
             return;
         }
         self.schedule_next_load(env.now);
-        self.unwritten.remove(&partition);
+        let is_interrupted = is_deleted
+            && self.shards.runtime.has_open_batch(partition)
+            && !env.decide(self.era.rules.open_batch, |rule| rule.responds());
+        self.fail_shard(partition, env);
         self.in_transactions.retain(|(of, _), _| *of != partition);
         let partitions = self.partitions;
         let of_partition = |name: &&Name| partition_for(name, partitions) == partition;
         let names: Vec<Name> = self.groups.names().filter(of_partition).cloned().collect();
         for name in names {
-            if let Some((group, mut context)) = self.group_with_context(&name, env) {
-                group.unload(&mut context);
+            if let Some((group, mut context)) =
+                self.group_with_context(&name, env).filter(|_| !is_interrupted)
+            {
+                group.fail_waiting_requests(KafkaError::NotCoordinator, &mut context);
             }
             self.groups.remove(&name);
             env.note(|| Note::Group(name, GroupNote::Unloaded));
         }
+        self.drop_shard(partition);
     }
 
     /// Returns the offset at which the coordinator stops loading a `__consumer_offsets` partition. Depending on the
     /// release, this is the high watermark or the log end offset (simulator rule `loaded-offsets`).
     pub fn end_of_loading(&self, high_watermark: Offset, log_end: Offset) -> Offset {
         self.era.rules.loaded_offsets.end(high_watermark, log_end)
-    }
-}
-
-impl Group {
-    fn unload(&mut self, context: &mut GroupContext<'_, '_>) {
-        for member in &mut self.members {
-            if let Some(requester) = member.joins.take() {
-                let id = if member.is_new { join::no_member() } else { member.id.clone() };
-                let refused = JoinGroupResponse::refused(id, KafkaError::NotCoordinator);
-                Group::respond(context, requester, refused.for_version(requester.version));
-            }
-            if let Some(requester) = member.syncs.take() {
-                Group::respond(context, requester, SyncGroupResponse::refused(KafkaError::NotCoordinator));
-            }
-        }
     }
 }

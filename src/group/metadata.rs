@@ -237,6 +237,14 @@ impl Group {
         }
     }
 
+    /// Takes everything but the offsets from another group.
+    pub(super) fn replace_members(&mut self, other: Group) {
+        let former = std::mem::replace(self, other);
+        (self.offsets, self.pending_txn_offsets, self.changes) =
+            (former.offsets, former.pending_txn_offsets, former.changes);
+        self.changes.shares += 1;
+    }
+
     /// Returns the member with this id.
     pub fn member(&self, id: &str) -> Option<&Member> {
         self.members.iter().find(|member| *member.id == *id)
@@ -393,7 +401,7 @@ impl Group {
 
     /// Returns the topics that the members subscribe to, if they use the consumer protocol (`computeSubscribedTopics`).
     /// Names that are not interned are left out, because a real client may send any number of them.
-    fn subscribed_topics(&self) -> Option<BTreeSet<Topic>> {
+    pub(super) fn subscribed_topics(&self) -> Option<BTreeSet<Topic>> {
         if !self.is_of_consumers() {
             return None;
         }

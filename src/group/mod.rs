@@ -26,7 +26,8 @@
 //! | file             | contents                                                                  |
 //! |------------------|---------------------------------------------------------------------------|
 //! | [`metadata`]     | the state of a group and its members (`GroupMetadata`, `MemberMetadata`)  |
-//! | [`coordinator`]  | the coordinator; Heartbeat, LeaveGroup, timers                            |
+//! | [`coordinator`]  | the coordinator, its writes and its timers                                |
+//! | `members`        | Heartbeat, LeaveGroup and sessions                                        |
 //! | `table`          | the groups of a coordinator, and the index of their timers                |
 //! | [`join`]         | JoinGroup                                                                 |
 //! | [`sync`]         | SyncGroup, and the responses after the assignment is committed            |
@@ -37,25 +38,43 @@
 //! | [`expiry`]       | the expiration of offsets and groups                                      |
 //! | `admin`          | describing, listing and deleting groups; OffsetDelete                     |
 //! | [`records`]      | the record format of `__consumer_offsets`                                 |
+//! | `shards`         | from 4.0 on: the newest and the committed state, and the result of writes |
+//! | `shard_loading`  | from 4.0 on: loading                                                      |
+//! | `shard_deletion` | from 4.0 on: deleting offsets and groups                                  |
+//! | `consumer/`      | from 4.0 on: the groups of the consumer protocol (KIP-848)                |
+//! | `assignor/`      | the assignors of those groups                                             |
+//! | `topics`         | the topics as the coordinator knows them                                  |
+//!
+//! Kafka 4.0 has a new coordinator (rule `group-coordinator`). Both share the code of the classic protocol above.
 //!
 //! The coordinator does not read or write a log itself. It queues writes ([`coordinator::Store`]), and the broker
 //! reports their results. In Kafka each group has a lock and its callbacks run on many threads; here a step is atomic.
 //!
-//! Left out: `group.max.size` (KIP-389), authorization, quotas, the newer protocol (KIP-848).
+//! Left out: `group.max.size` (KIP-389), authorization, quotas.
 
 mod admin;
+#[doc(hidden)]
+pub mod assignor;
+#[doc(hidden)]
+pub mod consumer;
 pub mod coordinator;
 pub mod expiry;
 pub mod join;
 pub mod loading;
+mod members;
 pub mod metadata;
 pub mod offsets;
 pub mod rebalance;
 pub mod records;
+mod shard_deletion;
+mod shard_loading;
+mod shards;
 pub mod sync;
 mod table;
 #[cfg(test)]
 pub(crate) mod tests;
+#[doc(hidden)]
+pub mod topics;
 pub mod transactions;
 
 pub use crate::common::OFFSETS_TOPIC;

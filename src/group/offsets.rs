@@ -13,22 +13,24 @@
 //! A commit becomes visible, and gets its response, when its records are committed in the log. Any client may fetch
 //! offsets in any group state. A fetch that requires stable offsets gets UNSTABLE_OFFSET_COMMIT while the partition has
 //! a pending commit (KIP-447). A commit is pending while it is being appended, or while its transaction is open
-//! (`transactions.rs`).
+//! (`transactions.rs`). From Kafka 4.0 on, such a fetch instead waits for the commits that are being appended.
 
 use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
-use crate::coordinator::fits_string_field;
+use super::shards::Change;
+use crate::coordinator::{Write, fits_string_field};
 use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
-use crate::ids::{Offset, TopicPartition};
-use crate::messages::Response;
-use crate::messages::error_codes::ErrorCodes;
+use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
+use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::messages::offset_commit::{
-    OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse, REPORTS_UNKNOWN_GROUP,
+    HAS_MEMBER_EPOCH, HAS_TOPIC_IDS, OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse,
+    REPORTS_UNKNOWN_GROUP,
 };
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
+use crate::messages::{Response, txn_offset_commit};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
@@ -55,6 +57,37 @@ impl Commit {
         self.offsets.iter().map(|(partition, offset)| (key(*partition), Some(offset.write(era)))).collect()
     }
 
+    /// Writes the accepted offsets as the coordinator of Kafka 4.0 and later does.
+    pub fn write_to_shard(
+        mut self,
+        (name, producer): (&Name, Option<ProducerIdAndEpoch>),
+        coordinator: &mut GroupCoordinator,
+        env: &mut Env<'_>,
+    ) {
+        // The broker has ids only from the versions of the two APIs that name topics by id.
+        let has_ids = self.requester.version
+            >= if producer.is_some() { txn_offset_commit::HAS_TOPIC_IDS } else { HAS_TOPIC_IDS };
+        let (offsets, era) = (std::mem::take(&mut self.offsets), &coordinator.era);
+        let records = offsets.iter().map(|(partition, offset)| {
+            let id = has_ids
+                .then(|| coordinator.topics().get(partition.topic.name()))
+                .flatten()
+                .map(|info| info.id);
+            (
+                Key::Offset { group: name.clone(), partition: *partition }.write(),
+                Some(offset.write_with_id(era, id)),
+            )
+        });
+        let records = records.collect();
+        let changes =
+            vec![Change::Offsets { group: name.clone(), producer_id: producer.map(|(id, _)| id), offsets }];
+        let event = Some(match producer {
+            Some((producer_id, _)) => OnAppend::TxnCommit { producer_id, commit: self },
+            None => OnAppend::Commit(self),
+        });
+        coordinator.write(name, Write { records, producer, changes, event }, env);
+    }
+
     /// Sends the response, which `response` builds from the error of each entry. The accepted offsets get `of_append`.
     pub fn respond<R: Into<Response>>(
         self,
@@ -69,6 +102,15 @@ impl Commit {
         let response = response(errors.collect());
         env.reply(self.requester.to, Response::with_codes(response, codes));
     }
+}
+
+/// An OffsetFetch request that waits for earlier writes.
+#[derive(Clone, Debug)]
+pub(super) struct StableFetch {
+    requester: Requester,
+    request: OffsetFetchRequest,
+    /// Whether the group existed when the request arrived.
+    exists: bool,
 }
 
 impl GroupCoordinator {
@@ -88,6 +130,9 @@ impl GroupCoordinator {
         let commit = self.validate_offsets(requester, request.partitions, unknown, accepted, times);
         if commit.offsets.is_empty() {
             return commit.respond(None, |partitions| OffsetCommitResponse { partitions }, env);
+        }
+        if self.is_new() {
+            return commit.write_to_shard((&request.group, None), self, env);
         }
         let (group, mut context) = self
             .group_with_context(&request.group, env)
@@ -159,12 +204,16 @@ impl GroupCoordinator {
         }
         self.check_ownership(&request.group, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
-        if !self.groups.contains(&request.group) {
+        if let Some(group) = self.consumer_group(&request.group) {
+            let sender = (&*request.member, request.generation, requester.version >= HAS_MEMBER_EPOCH);
+            return group.validate_commit(sender, &request.partitions, (self.topics(), &self.era.rules), env);
+        }
+        if self.classic_group(&request.group).is_none() {
             if request.generation >= 0 {
                 let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
                 return Err(env.decide(self.era.rules.unknown_group, |rule| rule.error(knows_not_found)));
             }
-            self.add_for_commit(&request.group, env);
+            self.get_or_add(&request.group, env);
         }
         let (group, mut context) =
             self.group_with_context(&request.group, env).expect("the group was found or created above");
@@ -189,14 +238,6 @@ impl GroupCoordinator {
         Ok(())
     }
 
-    /// Creates the group of a standalone consumer that commits offsets.
-    pub(super) fn add_for_commit(&mut self, name: &Name, env: &Env<'_>) {
-        self.get_or_add(name, env);
-        if is_new_coordinator(&self.era) {
-            self.unwritten.entry(self.partition_of(name)).or_default().insert(name.clone());
-        }
-    }
-
     /// Applies the result of appending an offset commit, and responds to the request.
     pub(super) fn on_offsets_stored(
         &mut self,
@@ -216,32 +257,102 @@ impl GroupCoordinator {
                 env.note(|| Note::Group(group.name.clone(), GroupNote::Committed { offsets: committed() }));
             }
         }
-        let error = stored.err().map(|error| commit_error(error, &self.era));
+        let error = stored.err().map(commit_error);
         commit.respond(error, |partitions| OffsetCommitResponse { partitions }, env);
     }
 
-    /// Handles OffsetFetch.
+    /// Handles OffsetFetch without waiting. If it requires stable offsets, a partition whose commit is being appended
+    /// gets UNSTABLE_OFFSET_COMMIT.
     pub fn on_offset_fetch(&self, requester: Requester, request: &OffsetFetchRequest, env: &mut Env<'_>) {
-        let response = match self.check_ownership(&request.group, Asks::Other) {
-            Err(error) => OffsetFetchResponse { error, partitions: Vec::new() },
-            Ok(()) => {
-                let group = self.groups.get(&request.group);
-                let all = || group.into_iter().flat_map(|group| group.offsets.keys().copied()).collect();
-                let asked = request.partitions.clone().unwrap_or_else(all);
-                let is_pending = |partition: &TopicPartition| {
-                    group.is_some_and(|group| {
-                        group.pending_commits.contains_key(partition) || group.is_unstable(*partition)
-                    })
-                };
-                let committed = |partition| match request.require_stable && is_pending(&partition) {
-                    true => (partition, Err(KafkaError::UnstableOffsetCommit)),
-                    false => (partition, Ok(committed_offset(group, partition))),
-                };
-                OffsetFetchResponse { error: None, partitions: asked.into_iter().map(committed).collect() }
+        let response = self.validate_fetch(request).map(|exists| {
+            let mut response = self.committed_offsets(request, exists);
+            for change in self
+                .shards
+                .runtime
+                .uncommitted(self.partition_of(&request.group))
+                .filter(|_| request.require_stable)
+            {
+                let Change::Offsets { group, offsets, .. } = change else { continue };
+                let is_written =
+                    |partition| *group == request.group && offsets.iter().any(|(own, _)| *own == partition);
+                let pending = response.partitions.iter_mut().filter(|(partition, _)| is_written(*partition));
+                pending.for_each(|(_, result)| *result = Err(KafkaError::UnstableOffsetCommit));
             }
-        };
-        env.reply(requester.to, response.for_version(requester.version).into());
+            response
+        });
+        respond_to_fetch(requester, response, env);
     }
+
+    /// Handles OffsetFetch as the broker's release does.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn fetch_offsets(&mut self, requester: Requester, request: OffsetFetchRequest, env: &mut Env<'_>) {
+        match self.validate_fetch(&request) {
+            Ok(exists) if request.require_stable && self.is_new() => {
+                let name = request.group.clone();
+                self.after_writes(
+                    &name,
+                    OnAppend::Fetch(Box::new(StableFetch { requester, request, exists })),
+                    env,
+                );
+            }
+            _ => self.on_offset_fetch(requester, &request, env),
+        }
+    }
+
+    /// Responds to OffsetFetch when the writes before it have been committed, or have failed with this error.
+    pub(super) fn respond_to_stable_fetch(
+        &self,
+        fetch: StableFetch,
+        error: Option<KafkaError>,
+        env: &mut Env<'_>,
+    ) {
+        let response = match error {
+            // Older clients do not retry this request after COORDINATOR_NOT_AVAILABLE.
+            Some(KafkaError::CoordinatorNotAvailable) => Err(ErrorCode::NOT_COORDINATOR),
+            Some(error) => Err(error.into()),
+            None => Ok(self.committed_offsets(&fetch.request, fetch.exists)),
+        };
+        respond_to_fetch(fetch.requester, response, env);
+    }
+
+    /// Checks the coordinator and the member of an OffsetFetch request. Returns whether its group exists.
+    fn validate_fetch(&self, request: &OffsetFetchRequest) -> Result<bool, ErrorCode> {
+        self.check_ownership(&request.group, Asks::Other)
+            .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
+        let groups = if request.require_stable { &self.shards.newest } else { &self.shards.committed };
+        if let Some((group, member)) = groups.consumer_group(&request.group).zip(request.member.as_ref()) {
+            group.validate_fetch(member)?;
+        }
+        Ok(!self.is_new() || groups.get(&request.group).is_some())
+    }
+
+    fn committed_offsets(&self, request: &OffsetFetchRequest, exists: bool) -> OffsetFetchResponse {
+        let group = self.groups.get(&request.group).filter(|_| exists);
+        let all = || group.into_iter().flat_map(|group| group.offsets.keys().copied()).collect();
+        let asked = request.partitions.clone().unwrap_or_else(all);
+        let committed = |partition| match request.require_stable
+            && group.is_some_and(|group| group.is_pending(partition))
+        {
+            true => (partition, Err(KafkaError::UnstableOffsetCommit)),
+            false => (partition, Ok(committed_offset(group, partition))),
+        };
+        OffsetFetchResponse { error: None, partitions: asked.into_iter().map(committed).collect() }
+    }
+}
+
+fn respond_to_fetch(
+    requester: Requester,
+    response: Result<OffsetFetchResponse, ErrorCode>,
+    env: &mut Env<'_>,
+) {
+    let mut codes = ErrorCodes::NONE;
+    let response = response.unwrap_or_else(|code| OffsetFetchResponse {
+        error: Some(codes.store(ErrorField::TopLevel, code)),
+        partitions: Vec::new(),
+    });
+    env.reply(requester.to, Response::with_codes(response.for_version(requester.version), codes));
 }
 
 fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> CommittedOffset {
@@ -255,24 +366,13 @@ fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> Committ
     }
 }
 
-/// Returns whether this release has the new group coordinator (`GroupCoordinatorService`, from 4.0 on), which responds
-/// differently to failed offset commits and to admin requests.
-pub(super) fn is_new_coordinator(era: &Era) -> bool {
-    const IS_NEW: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
-    era.release.look_up(IS_NEW) == Some(&true)
-}
-
 fn has_expire_timestamp(era: &Era) -> bool {
     era.release.look_up(HAS_EXPIRE_TIMESTAMP) == Some(&true)
 }
 
-/// Maps the error of appending an offset commit to the error that the client receives.
-pub(super) fn commit_error(error: KafkaError, era: &Era) -> KafkaError {
+/// Maps the error of appending an offset commit to the error that the client receives, up to Kafka 3.9.
+pub(super) fn commit_error(error: KafkaError) -> KafkaError {
     match error {
-        KafkaError::RequestTimedOut if is_new_coordinator(era) => KafkaError::CoordinatorNotAvailable,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge if is_new_coordinator(era) => {
-            KafkaError::UnknownServerError
-        }
         KafkaError::UnknownTopicOrPartition
         | KafkaError::NotEnoughReplicas
         | KafkaError::NotEnoughReplicasAfterAppend => KafkaError::CoordinatorNotAvailable,

@@ -14,7 +14,7 @@
 use super::coordinator::{GroupContext, OnAppend, Requester};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
-pub use crate::common::Reason;
+pub use crate::common::{EpochReason, Reason};
 use crate::error::KafkaError;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::sync_group::SyncGroupResponse;

@@ -12,18 +12,19 @@
 //! | offset 1 | 0.9              | expiration timestamp (removed by KIP-211)       |
 //! | offset 2 | never by default | no expiration timestamp                         |
 //! | offset 3 | 2.1 (KIP-320)    | leader epoch                                    |
+//! | offset 4 | 4.1 (KIP-848)    | flexible; the topic id, which is not read again |
 //! | group 1  | 0.10.1 (KIP-62)  | rebalance timeout                               |
 //! | group 2  | 2.1 (KIP-211)    | time of the group's last state change           |
 //! | group 3  | 2.3 (KIP-345)    | `group.instance.id`                             |
 //!
-//! Version 4 of both values is flexible. The simulated releases read it (KIP-915, from 3.5 on) and never write it. From
-//! 3.5 on, records of an unknown type are skipped; in earlier releases they end the loading.
+//! Version 4 of both values is flexible, and is read from 3.5 on (KIP-915). From 3.5 on, records of an unknown type are
+//! skipped; in earlier releases they end the loading. `consumer/records.rs` has the types of consumer groups.
 //!
 //! Left out: `inter.broker.protocol.version`, which can force an older version. Members are written in the order in
 //! which they joined; Kafka writes them in the order of a Scala map.
 
 use crate::era::{Era, Release};
-use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
+use crate::ids::{LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use crate::time::Timestamp;
 use bytes::Bytes;
@@ -31,7 +32,8 @@ use std::sync::Arc;
 
 /// The schema version that each Kafka release uses to write the offset commit value. Each entry applies from the
 /// release that it names until the next entry.
-pub const OFFSET_VERSIONS: &[(Release, i16)] = &[(Release::FIRST, 1), (Release::new(2, 1, 0), 3)];
+pub const OFFSET_VERSIONS: &[(Release, i16)] =
+    &[(Release::FIRST, 1), (Release::new(2, 1, 0), 3), (Release::new(4, 1, 0), 4)];
 /// The schema version that each Kafka release uses to write the group metadata value. Each entry applies from the
 /// release that it names until the next entry.
 pub const GROUP_VERSIONS: &[(Release, i16)] =
@@ -165,13 +167,23 @@ impl OffsetAndMetadata {
     /// Serializes the offset commit value as the given release does. A value with an expiration timestamp always uses
     /// version 1.
     pub fn write(&self, era: &Era) -> Bytes {
-        let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
-        self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest })
+        self.write_with_id(era, None)
     }
 
-    /// Serializes the offset commit value in a given version, from 0 to 3.
+    /// Like [`OffsetAndMetadata::write`], with the id of the topic if the version has it.
+    pub(super) fn write_with_id(&self, era: &Era, id: Option<TopicId>) -> Bytes {
+        let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
+        self.serialize(if self.expire_timestamp.is_some() { 1 } else { newest }, id)
+    }
+
+    /// Serializes the offset commit value in a given version, from 0 to 4.
     pub fn write_version(&self, version: i16) -> Bytes {
-        let mut writer = Writer::versioned(version);
+        self.serialize(version, None)
+    }
+
+    fn serialize(&self, version: i16, id: Option<TopicId>) -> Bytes {
+        let mut writer = if version >= FLEXIBLE { Writer::flexible() } else { Writer::default() };
+        writer.int16(version);
         writer.int64(self.offset.0);
         if version >= 3 {
             writer.int32(self.leader_epoch.unwrap_or(LeaderEpoch::NONE).0);
@@ -180,6 +192,9 @@ impl OffsetAndMetadata {
         writer.int64(self.commit_timestamp.0);
         if version == 1 {
             writer.int64(self.expire_timestamp.unwrap_or(Timestamp::NONE).0);
+        }
+        if version >= FLEXIBLE {
+            writer.tagged_fields(id.map(|id| (0, Bytes::copy_from_slice(&id.0.to_be_bytes()))).as_slice());
         }
         writer.finish()
     }

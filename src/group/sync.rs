@@ -8,6 +8,7 @@
 //!
 //! If the append of the assignment fails, the members get an error: COORDINATOR_NOT_AVAILABLE if there were too few
 //! replicas, NOT_COORDINATOR if the broker lost leadership, or REBALANCE_IN_PROGRESS if the append timed out.
+//! From Kafka 4.0 on, a timeout gives COORDINATOR_NOT_AVAILABLE.
 
 use super::Name;
 use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
@@ -30,15 +31,20 @@ impl GroupCoordinator {
         } else {
             self.check_ownership(&request.group, Asks::Sync)
         };
+        let name = request.group.clone();
         let synced = match refused {
             Err(error) => Err(error.unwrap_or(KafkaError::RebalanceInProgress)),
+            Ok(()) if self.consumer_group(&name).is_some() => {
+                return self.sync_consumer_group(requester, &request, env);
+            }
             Ok(()) => match self.group_with_context(&request.group, env) {
                 Some((group, mut context)) => group.sync(requester, request, &mut context),
                 None => Err(KafkaError::UnknownMemberId),
             },
         };
-        if let Err(error) = synced {
-            env.reply(requester.to, SyncGroupResponse::refused(error).into());
+        match synced {
+            Ok(()) => self.await_writes(&name, requester, env),
+            Err(error) => env.reply(requester.to, SyncGroupResponse::refused(error).into()),
         }
     }
 }

@@ -3,6 +3,7 @@
 
 mod admin;
 mod commits;
+mod consumer_groups;
 mod expiry;
 mod loading;
 mod releases;
@@ -53,8 +54,10 @@ pub(crate) struct Bench {
 }
 
 impl Bench {
+    /// Returns a coordinator that requests each append at once, without a linger time.
     pub(crate) fn of(release: &str) -> Bench {
-        Bench::with(release, &[])
+        let lingers = Era::parse(release).expect("a release").rules.group_coordinator.is_new();
+        Bench::with(release, &Vec::from_iter(lingers.then_some(("group.coordinator.append.linger.ms", "0"))))
     }
 
     fn with(release: &str, settings: &[(&str, &str)]) -> Bench {
@@ -107,6 +110,12 @@ impl Bench {
             }
             Request::OffsetFetch(fetch) => {
                 self.coordinator.on_offset_fetch(requester, &fetch.for_version(version), &mut env);
+            }
+            Request::ConsumerGroupHeartbeat(beat) => {
+                self.coordinator.on_consumer_heartbeat(requester, &beat, &mut env)
+            }
+            Request::TxnOffsetCommit(commit) => {
+                self.coordinator.on_txn_offset_commit(requester, commit, None, &mut env)
             }
             Request::DeleteGroups(delete) => {
                 self.coordinator.on_delete_group(requester, &delete.group, &mut env)
@@ -262,7 +271,7 @@ impl Bench {
 
     fn fetch(&mut self) -> Result<i64, Option<KafkaError>> {
         let partitions = Some(vec![TopicPartition::new("t", 0)]);
-        self.ask(OffsetFetchRequest { group: GROUP.into(), partitions, require_stable: false });
+        self.ask(OffsetFetchRequest { member: None, group: GROUP.into(), partitions, require_stable: false });
         match self.answers().pop() {
             Some((_, Response::OffsetFetch(answer))) => match answer.partitions.first() {
                 Some((_, Ok(committed))) => Ok(committed.offset.0),

@@ -65,6 +65,9 @@ impl GroupCoordinator {
             return commit.respond(None, |partitions| TxnOffsetCommitResponse { partitions }, env);
         }
         let (name, producer) = (request.group.group, request.producer);
+        if self.is_new() {
+            return commit.write_to_shard((&name, Some(producer)), self, env);
+        }
         self.track_transaction(&name, producer.0);
         let (group, mut context) =
             self.group_with_context(&name, env).expect("`accept_txn_commit` has found or created the group");
@@ -100,12 +103,28 @@ impl GroupCoordinator {
             self.get_or_add(&consumer.group, env);
         }
         unverified.map_or(status, Err)?;
-        if !self.groups.contains(&consumer.group) {
+        // Kafka throws an exception when it builds a transactional batch without a producer id or epoch.
+        let has_producer = request.producer.0 >= 0 && request.producer.1 >= 0;
+        let is_writable = has_producer.then_some(()).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR);
+        if let Some(group) = self.consumer_group(&consumer.group) {
+            if consumer.generation == -1 && consumer.member.is_empty() && consumer.instance.is_none() {
+                return is_writable;
+            }
+            let (sender, known) =
+                ((&*consumer.member, consumer.generation, true), (self.topics(), &self.era.rules));
+            return match group.validate_commit(sender, &request.partitions, known, env) {
+                Err(ErrorCode::STALE_MEMBER_EPOCH) if requester.version < REPORTS_UNKNOWN_GROUP => {
+                    Err(ErrorCode::ILLEGAL_GENERATION)
+                }
+                validated => validated.and(is_writable),
+            };
+        }
+        if self.classic_group(&consumer.group).is_none() {
             if consumer.generation >= 0 {
                 let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
                 return Err(env.decide(unknown_group, |rule| rule.error(knows_not_found)));
             }
-            self.add_for_commit(&consumer.group, env);
+            self.get_or_add(&consumer.group, env);
         }
         let (group, mut context) =
             self.group_with_context(&consumer.group, env).expect("the group was found or created above");
@@ -127,9 +146,7 @@ impl GroupCoordinator {
                 return Err(ErrorCode::ILLEGAL_GENERATION);
             }
         }
-        // Kafka throws an exception when it builds a transactional batch without a producer id or epoch.
-        let has_producer = request.producer.0 >= 0 && request.producer.1 >= 0;
-        has_producer.then_some(()).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
+        is_writable
     }
 
     /// Applies the result of appending a transactional offset commit, and responds to the request.
@@ -155,7 +172,7 @@ impl GroupCoordinator {
                 group.pending_txn_offsets.remove(&producer_id);
             }
         }
-        let error = stored.err().map(|error| commit_error(error, &self.era));
+        let error = stored.err().map(commit_error);
         commit.respond(error, |partitions| TxnOffsetCommitResponse { partitions }, env);
     }
 

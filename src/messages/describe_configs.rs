@@ -1,7 +1,8 @@
 //! DescribeConfigs (API key 32, since 0.11, KIP-133): an admin client reads the settings of topics and brokers. The
 //! broker that receives the request answers it.
 //!
-//! Left out: the documentation of each setting; the resource types for loggers, client metrics and groups.
+//! Left out: the documentation of each setting; the resource types for loggers and client metrics. Groups have a
+//! message of their own (`group_configs.rs`).
 
 use super::incremental_alter_configs::ConfigResource;
 use crate::command::OperatorError;
@@ -42,6 +43,8 @@ pub enum ConfigSource {
     StaticBroker = 4,
     /// The value is the default of the Kafka release.
     Default = 5,
+    /// A setting of the group.
+    Group = 8,
 }
 
 /// The type of a setting (`ConfigType`). The discriminants are those of the protocol.

@@ -19,6 +19,8 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// The type of a group that uses JoinGroup and SyncGroup, or that only commits offsets. Every simulated group has it.
 pub const CLASSIC: &str = "classic";
+/// The type of a group that uses the consumer protocol of KIP-848.
+pub(crate) const CONSUMER: &str = "consumer";
 
 /// A ListGroups request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -50,6 +52,8 @@ pub struct ListedGroup {
     pub protocol_type: Arc<str>,
     /// The name of the group's state.
     pub state: &'static str,
+    /// The type of the group: `classic` or `consumer`.
+    pub group_type: &'static str,
 }
 
 impl ListGroupsRequest {

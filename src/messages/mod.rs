@@ -56,6 +56,7 @@ pub mod complete_incremental_alter_configs;
 pub mod complete_list_transactions;
 pub mod complete_metadata;
 pub mod consumer_group_describe;
+pub mod consumer_group_heartbeat;
 pub mod controlled_shutdown;
 pub mod controller_registration;
 pub mod create_partitions;
@@ -82,6 +83,8 @@ pub mod fetch;
 pub mod fetch_snapshot;
 pub mod find_coordinator;
 pub(crate) mod flexible;
+#[doc(hidden)]
+pub mod group_configs;
 pub mod heartbeat;
 pub mod incremental_alter_configs;
 pub mod init_producer_id;
@@ -498,6 +501,9 @@ apis! {
     /// A client proposes a SASL mechanism.
     sasl_handshake: SaslHandshake(SaslHandshakeRequest, SaslHandshakeResponse) = 17, Broker;
 
+    /// A member of a consumer group joins, gets its assignment, or leaves (KIP-848).
+    consumer_group_heartbeat: ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse) = 68, Broker;
+
     [complete forms]
     // APIs that read or write records.
     /// A client lists the offsets at which segments start, with version 0 of ListOffsets.
@@ -522,6 +528,10 @@ apis! {
     complete_elect_leaders: CompleteElectLeaders(CompleteElectLeadersRequest, CompleteElectLeadersResponse) of ElectLeaders;
     /// IncrementalAlterConfigs with operations on lists and `validate_only`.
     complete_incremental_alter_configs: CompleteIncrementalAlterConfigs(CompleteIncrementalAlterConfigsRequest, CompleteIncrementalAlterConfigsResponse) of IncrementalAlterConfigs;
+    /// DescribeConfigs for a group.
+    group_configs: DescribeGroupConfigs(DescribeGroupConfigsRequest, DescribeGroupConfigsResponse) of DescribeConfigs;
+    /// IncrementalAlterConfigs or AlterConfigs for a group.
+    group_configs: AlterGroupConfigs(AlterGroupConfigsRequest, AlterGroupConfigsResponse) of IncrementalAlterConfigs;
     /// AlterPartitionReassignments with a result for each partition.
     complete_alter_partition_reassignments: CompleteAlterPartitionReassignments(CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse) of AlterPartitionReassignments;
     /// DescribeProducers with the last timestamp of each producer.
@@ -589,6 +599,7 @@ impl Response {
             Response::CreatePartitions(response) => response.outcome.as_ref().err(),
             Response::IncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
             Response::CompleteIncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
+            Response::AlterGroupConfigs(response) => response.outcome.as_ref().err(),
             Response::AlterConfigs(response) => response.outcome.as_ref().err(),
             Response::AlterClientQuotas(response) => response.outcome.as_ref().err(),
             Response::ElectLeaders(response) => response.outcome.as_ref().err(),

@@ -34,6 +34,10 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// The first version of OffsetCommit that supports GROUP_ID_NOT_FOUND.
 pub(crate) const REPORTS_UNKNOWN_GROUP: i16 = 9;
+/// The first version of OffsetCommit that a member of a consumer group may use.
+pub(crate) const HAS_MEMBER_EPOCH: i16 = 9;
+/// The first version of OffsetCommit that names topics by id.
+pub(crate) const HAS_TOPIC_IDS: i16 = 10;
 
 /// An OffsetCommit request.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -10,8 +10,9 @@
 //! | response.error | 2           | a top-level error; earlier versions repeat the error for each partition      |
 //! | leader_epoch   | 5 (KIP-320) | the leader epoch of the last consumed record                                 |
 //! | require_stable | 7 (KIP-447) | return UNSTABLE_OFFSET_COMMIT while a transactional offset commit is pending |
+//! | member         | 9 (KIP-848) | a member of a consumer group must send its current epoch                     |
 //!
-//! Left out: several groups in one request (version 8, KIP-709), and the member id (version 9, KIP-848).
+//! Left out: several groups in one request (version 8, KIP-709).
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -42,6 +43,25 @@ pub struct OffsetFetchRequest {
     /// If true, the coordinator returns UNSTABLE_OFFSET_COMMIT for a partition with a pending offset commit, such as
     /// one in an open transaction. The request has this field from version 7 on.
     pub require_stable: bool,
+    /// The member of a consumer group that sends the request, from version 9 on.
+    pub member: Option<FetchingMember>,
+}
+
+/// The member of a consumer group that fetches offsets.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct FetchingMember {
+    /// The member id.
+    pub id: Arc<str>,
+    /// The member epoch.
+    pub epoch: i32,
+}
+
+impl FetchingMember {
+    /// Creates the member with this id and epoch.
+    pub fn new(id: Arc<str>, epoch: i32) -> FetchingMember {
+        FetchingMember { id, epoch }
+    }
 }
 
 /// An OffsetFetch response.
@@ -71,6 +91,7 @@ impl OffsetFetchRequest {
         if version < 7 {
             self.require_stable = false;
         }
+        self.member.take_if(|_| version < 9);
         self
     }
 

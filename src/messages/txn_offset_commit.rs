@@ -35,8 +35,10 @@ pub const CARRIES_MEMBER: i16 = 3;
 /// The first version of TxnOffsetCommit in which the group coordinator itself adds the group's `__consumer_offsets`
 /// partition to the transaction.
 pub const ADDS_PARTITION: i16 = 5;
-/// The first version of TxnOffsetCommit that supports GROUP_ID_NOT_FOUND.
+/// The first version of TxnOffsetCommit that supports GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
 pub(crate) const REPORTS_UNKNOWN_GROUP: i16 = 6;
+/// The first version of TxnOffsetCommit that names topics by id.
+pub(crate) const HAS_TOPIC_IDS: i16 = 6;
 
 /// The group membership of the consumer whose offsets are committed (`ConsumerGroupMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]

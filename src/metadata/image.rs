@@ -299,6 +299,18 @@ impl MetadataImage {
         settings.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect()
     }
 
+    /// Returns a copy of the settings of each group that has any.
+    pub(crate) fn group_settings(&self) -> BTreeMap<Arc<str>, StoredSettings> {
+        let of_groups = self
+            .configs
+            .range((ConfigResourceType::Group, Arc::default())..)
+            .take_while(|((kind, _), _)| *kind == ConfigResourceType::Group);
+        let copy = |settings: &Settings| {
+            settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
+        };
+        of_groups.map(|((_, group), settings)| (group.clone(), copy(settings))).collect()
+    }
+
     /// Returns the cluster-wide dynamic defaults and the dynamic settings of `broker`.
     pub(crate) fn dynamic_settings(&self, broker: BrokerId) -> [StoredSettings; 2] {
         [None, Some(broker)].map(|broker| self.stored_settings(ConfigResource::Broker(broker)))

@@ -219,6 +219,23 @@ notes! {
             /// Whether the member keeps its generation. This depends on the Kafka release.
             decided: Decided,
         },
+        /// The coordinator has refused a request of a member with `group.protocol=consumer`. An error that only
+        /// asks for a retry is not reported.
+        EpochRefused {
+            /// The name of the request's API.
+            api: &'static str,
+            /// The member epoch in the request.
+            epoch: i32,
+            /// Kafka's name of the error.
+            error: &'static str,
+        },
+        /// The application's thread enters an `onPartitionsRevoked` that takes time.
+        RevokesSlowly {
+            /// The partitions that are being revoked.
+            partitions: Vec<TopicPartition>,
+            /// How long the listener takes.
+            takes: Micros,
+        },
         /// A consumer's fetch failed, because the broker returned an error or the consumer cannot read a fetched batch.
         /// If the broker repeats the same error, this event is reported only the first time.
         FetchRefused {

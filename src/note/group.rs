@@ -1,7 +1,7 @@
 //! The events that a group coordinator reports to the simulator about a consumer group.
 
 use super::notes;
-use crate::common::Reason;
+use crate::common::{EpochReason, Reason};
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
@@ -105,5 +105,83 @@ notes! {
         /// The tombstones of a DeleteGroups or OffsetDelete request could not be appended, so the coordinator restored
         /// the deleted group and offsets.
         DeletionReverted,
+        /// A batch could not be appended to `__consumer_offsets`, so the coordinator reverted its changes to the group.
+        WriteReverted,
+        /// A request or timer failed because the high watermark of `__consumer_offsets` did not pass the writes before
+        /// it.
+        WriteTimedOut,
+        /// A new coordinator could not load the group's partition of `__consumer_offsets`, and serves none of its
+        /// groups.
+        LoadFailed {
+            /// The partition.
+            partition: TopicPartition,
+            /// What is wrong with the partition.
+            reason: &'static str,
+        },
+        /// The epoch of a consumer group rose.
+        GroupEpochRaised {
+            /// The new group epoch.
+            epoch: i32,
+            /// What has changed.
+            reason: EpochReason,
+        },
+        /// The coordinator computed the target assignment of a consumer group.
+        TargetComputed {
+            /// The assignment epoch.
+            epoch: i32,
+            /// The name of the assignor.
+            assignor: &'static str,
+            /// The member id and the target of each member whose target has changed.
+            targets: Vec<(Arc<str>, Vec<TopicPartition>)>,
+        },
+        /// The epoch or the partitions of a member of a consumer group changed.
+        MemberReconciled {
+            /// The member id.
+            member: Arc<str>,
+            /// The member epoch.
+            epoch: i32,
+            /// The partitions that the member may own.
+            assigned: Vec<TopicPartition>,
+            /// The partitions that the member must revoke.
+            revoking: Vec<TopicPartition>,
+            /// The partitions of its target that other members still have.
+            awaited: Vec<TopicPartition>,
+        },
+        /// A consumer group is stable: every member has its target assignment.
+        Reconciled {
+            /// The group epoch.
+            epoch: i32,
+        },
+        /// The coordinator removed a member of a consumer group that did not revoke its partitions in time.
+        RevocationTimedOut {
+            /// The member id.
+            member: Arc<str>,
+        },
+        /// A static member of a consumer group left, and keeps its partitions until its session expires.
+        MemberAway {
+            /// The member id.
+            member: Arc<str>,
+        },
+        /// A member took the place of a static member of a consumer group.
+        MemberReplaced {
+            /// The former member id.
+            former: Arc<str>,
+            /// The new member id.
+            member: Arc<str>,
+        },
+        /// The coordinator matched a regular expression of a consumer group, with a new result.
+        PatternMatched {
+            /// The regular expression.
+            pattern: Arc<str>,
+            /// The topics that match.
+            topics: Vec<Arc<str>>,
+        },
+        /// A group with members changed its protocol.
+        Converted {
+            /// True if a classic group became a consumer group, and false for the reverse.
+            to_consumer: bool,
+            /// The generation that became the group epoch, or the reverse.
+            epoch: i32,
+        },
     }
 }

@@ -112,6 +112,7 @@ as_value! {
     ZkError: |it, _| text(it.name());
     WatchKind: |it, _| text(&format!("Node{it:?}"));
     Reason: |it, _| text(&format!("{it:?}"));
+    crate::common::EpochReason: |it, _| text(&format!("{it:?}"));
     super::OffsetsRemoval: |it, _| text(&format!("{it:?}"));
     super::RequestStage: |it, _| text(&format!("{it:?}"));
     PartitionState: |it, _| text(it.name());

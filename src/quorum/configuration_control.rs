@@ -14,6 +14,7 @@ use crate::ids::{BrokerId, Topic};
 use crate::messages::Request;
 use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use crate::messages::complete_incremental_alter_configs::ConfigOperation;
+use crate::messages::group_configs::{AlterGroupConfigsRequest, AlterGroupConfigsResponse};
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::metadata::client_quota::ClientQuotaRecord;
 use crate::metadata::fields::ConfigResourceType;
@@ -68,6 +69,33 @@ impl QuorumController {
             })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
         decide(changed, |outcome| alteration.response(outcome))
+    }
+
+    /// Handles a request that alters the settings of a group.
+    pub(super) fn alter_group_configs(&self, request: &AlterGroupConfigsRequest) -> ControllerResult {
+        let stored = self.state.group_settings().remove(&request.group).unwrap_or_default();
+        let mut all = if request.deletes_others { StoredSettings::new() } else { stored.clone() };
+        let mut objection = None;
+        for (name, operation) in &request.operations {
+            match operation {
+                ConfigOperation::Set(value) => drop(all.insert(name.clone(), value.clone())),
+                ConfigOperation::Delete => drop(all.remove(name)),
+                ConfigOperation::Append(_) | ConfigOperation::Subtract(_) => {
+                    objection = Some(format!("{name} is not a list."))
+                }
+            }
+        }
+        let changed = stored.keys().filter(|name| !all.contains_key(*name)).chain(all.keys());
+        let records = changed
+            .filter(|name| !request.validate_only && stored.get(*name) != all.get(*name))
+            .map(|name| {
+                record((ConfigResourceType::Group, &request.group), name, all.get(name).map(String::as_str))
+            });
+        let outcome = match objection.or_else(|| self.config.groups.objection(&all, &self.era)) {
+            Some(message) => refuse(KafkaError::InvalidConfig, message),
+            None => Ok(records.collect()),
+        };
+        decide(outcome, |outcome| AlterGroupConfigsResponse { outcome }.into())
     }
 
     fn change_resource(&self, resource: ConfigResource, changes: &Changes, is_real_client: bool) -> Outcome {

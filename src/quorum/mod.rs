@@ -382,6 +382,7 @@ impl QuorumController {
             request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
                 self.alter_configs(request, is_real_client)
             }
+            Request::AlterGroupConfigs(request) => self.alter_group_configs(&request),
             Request::CompleteElectLeaders(request) => self.elect_leaders(request),
             Request::CompleteAlterPartitionReassignments(request) => self.alter_reassignments(&request),
             Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),

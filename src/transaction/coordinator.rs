@@ -177,7 +177,7 @@ impl TransactionCoordinator {
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
         match self.owned.get(partition_for(id, self.partitions)) {
             _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
-            None => Err(KafkaError::NotCoordinator),
+            None | Some((LoadState::Failed, _)) => Err(KafkaError::NotCoordinator),
             Some((LoadState::Loading | LoadState::Stuck, _)) => Err(KafkaError::CoordinatorLoadInProgress),
             Some((LoadState::Active | LoadState::Removed, epoch)) => Ok(epoch),
         }

@@ -160,7 +160,7 @@ fn kafka_protocol_reads_random_messages_and_writes_the_same_bytes() {
         ElectLeadersRequest IncrementalAlterConfigsRequest AlterPartitionReassignmentsRequest
         ListPartitionReassignmentsRequest OffsetDeleteRequest DescribeClusterRequest DescribeProducersRequest
         DescribeTransactionsRequest ListTransactionsRequest ConsumerGroupDescribeRequest
-        DescribeTopicPartitionsRequest SaslHandshakeRequest
+        DescribeTopicPartitionsRequest SaslHandshakeRequest ConsumerGroupHeartbeatRequest
     };
     let offered = apis::offered(*RELEASES.last().unwrap()).map(|(api, _)| api.key.key());
     assert_eq!(offered.collect::<BTreeSet<_>>(), all.iter().map(|(key, ..)| *key).collect());

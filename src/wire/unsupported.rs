@@ -25,7 +25,6 @@ const MISSING: &[(&str, &[(i16, &str)])] = &[
     (
         "set `group.protocol=classic` in the client",
         &[
-            (68, "ConsumerGroupHeartbeat"),
             (88, "StreamsGroupHeartbeat"),
             (89, "StreamsGroupDescribe"),
             (93, "StreamsGroupTopologyDescriptionUpdate"),
@@ -47,7 +46,7 @@ const MISSING: &[(&str, &[(i16, &str)])] = &[
         "set `enable.metrics.push=false` in the client",
         &[(71, "GetTelemetrySubscriptions"), (72, "PushTelemetry")],
     ),
-    ("Trial has settings only for topics and brokers", &[(74, "ListConfigResources")]),
+    ("Trial has settings only for topics, brokers and groups", &[(74, "ListConfigResources")]),
     ("use the step `abort_transaction` to end a transaction", &[(27, "WriteTxnMarkers")]),
     ("use the step `move_replica`", &[(34, "AlterReplicaLogDirs")]),
     ("use the step `set_quota` to set a quota", &[(48, "DescribeClientQuotas"), (49, "AlterClientQuotas")]),
@@ -91,7 +90,7 @@ const MISSING: &[(&str, &[(i16, &str)])] = &[
 ];
 
 /// The features that enable an API, each with the key of that API.
-const FEATURES: &[(&str, i16)] = &[("group.version", 68), ("share.version", 76), ("streams.version", 88)];
+const FEATURES: &[(&str, i16)] = &[("share.version", 76), ("streams.version", 88)];
 
 /// Returns the name of an API that Trial does not offer, and the advice for the user.
 fn missing(key: i16) -> Option<(&'static str, &'static str)> {

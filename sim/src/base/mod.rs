@@ -5,6 +5,7 @@
 
 pub mod control_plane;
 pub mod facts;
+pub(crate) mod groups;
 pub mod histogram;
 pub mod nodes;
 pub mod record_name;

@@ -5,11 +5,14 @@ use super::out::Out;
 use super::run::files_with_extensions;
 use super::{Outcome, jobs};
 use crate::scenarios::problem::Problem;
+use crate::scenarios::source::Source;
 use crate::tools::recording::compare::{Comparison, compare as play, show};
-use crate::tools::recording::file::Recording;
+use crate::tools::recording::file::{LARGEST, Recording};
+use crate::tools::recording::group_cases::GroupCase;
 use crate::tools::recording::log_cases::CaseFile;
 use crate::tools::recording::report;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// Runs `trial compare`. If one of several files cannot be read, the others are still replayed.
 pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
@@ -48,10 +51,15 @@ fn compare_log_cases(paths: &[PathBuf], out: &mut Out) -> Result<bool, Problem> 
 
 /// Replays the recordings of real clusters.
 fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
-    let (mut all, mut bad) = (Vec::new(), Vec::new());
+    let (mut all, mut bad, mut count) = (Vec::new(), Vec::new(), Count::default());
     for file in files {
-        match Recording::read(file) {
-            Ok(recording) => all.push(recording),
+        let read =
+            Source::read_as(file, "recording", LARGEST).and_then(|source| match GroupCase::is_in(&source) {
+                true => compare_group_case(source, arguments, &mut count, out),
+                false => Recording::parse(source).map(|recording| all.push(recording)),
+            });
+        match read {
+            Ok(()) => {}
             Err(problem) if files.len() == 1 => return Err(problem),
             Err(problem) => bad.push(problem),
         }
@@ -63,7 +71,6 @@ fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Re
         return report_unreadable(bad, out).map_or(Ok(Outcome::AsExpected), Err);
     }
     let mut printed = 0;
-    let mut count = Count::default();
     jobs::in_order(
         all.len(),
         |index| play(&all[index]),
@@ -82,6 +89,24 @@ fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Re
         return Err(problem);
     }
     Ok(if count.differ + count.need == 0 { Outcome::AsExpected } else { Outcome::Differs })
+}
+
+/// Replays the requests that a real group coordinator has answered.
+fn compare_group_case(
+    source: Arc<Source>,
+    arguments: &Compare,
+    count: &mut Count,
+    out: &mut Out,
+) -> Result<(), Problem> {
+    if arguments.show {
+        let problem =
+            Problem::new(format!("--show cannot be used with {}, which is a group case", source.name));
+        return Err(problem.help("remove --show, or pass only files that were recorded from Kafka clusters"));
+    }
+    let (result, is_equal) = GroupCase::parse(source)?.compare()?;
+    result.lines().for_each(|line| out.line(line));
+    *(if is_equal { &mut count.equal } else { &mut count.differ }) += 1;
+    Ok(())
 }
 
 /// Reports the recordings of real clusters that `trial compare` could not read. Returns the last error, and prints all

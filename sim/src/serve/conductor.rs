@@ -36,6 +36,9 @@ const CRASHES_IN_A_ROW: u32 = 5;
 /// The crashes of one instance since the faults have stopped that explain why a service has not caught up.
 const CRASHES_AT_END: u32 = 3;
 
+/// The longest default timeout of a client's request: that of Java's JoinGroup, with a margin.
+const LONGEST_REQUEST: Micros = Micros(310_000_000);
+
 pub(super) struct Conductor {
     service: Service,
     phase: Phase,
@@ -55,6 +58,8 @@ enum Phase {
 
 struct CatchUp {
     began: Time,
+    /// When a client last waited for a broker that had lost its request. The time to catch up counts from then.
+    waited_in_vain: Time,
     /// The sum of the end offsets of the output and of all committed offsets, and when it last changed.
     progress: (i128, Time),
     /// How long the service may stay without progress in its current state. `None` if that is not known yet.
@@ -110,8 +115,12 @@ impl Conductor {
                 Recovered::Needs(next) => return Some(next),
                 Recovered::Yes(warning) => {
                     self.warning = warning;
-                    self.phase =
-                        Phase::CatchingUp(CatchUp { began: now, progress: (0, now), patience: None });
+                    self.phase = Phase::CatchingUp(CatchUp {
+                        began: now,
+                        waited_in_vain: now,
+                        progress: (0, now),
+                        patience: None,
+                    });
                 }
             }
         }
@@ -178,7 +187,10 @@ impl CatchUp {
         if let Some(ending) = kept_crashing(world, self.progress.1, CRASHES_IN_A_ROW) {
             return Some(ending);
         }
-        if now >= self.began + service.catch_up() {
+        if now < self.began + LONGEST_REQUEST && world.has_half_open_request() {
+            self.waited_in_vain = now;
+        }
+        if now >= self.waited_in_vain + service.catch_up() {
             let out_of_time = Ending::OutOfTime { is_progressing: quiet < service.patience() };
             return kept_crashing(world, self.began, CRASHES_AT_END).or(Some(out_of_time));
         }

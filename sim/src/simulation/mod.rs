@@ -332,6 +332,17 @@ impl World {
         self.kernel.network.connection_count()
     }
 
+    /// Returns whether a real client waits for a response on a connection that the broker no longer has, as after a
+    /// power failure.
+    pub(crate) fn has_half_open_request(&self) -> bool {
+        use crate::engine::net::connection::{AcceptorEnd, OpenerEnd};
+        self.kernel.network.connections.all().any(|connection| {
+            let is_half_open =
+                (connection.opener_end, connection.acceptor_end) == (OpenerEnd::Open, AcceptorEnd::Gone);
+            is_half_open && !connection.outstanding.is_empty() && self.nodes.is_external(connection.opener)
+        })
+    }
+
     /// Returns the number of entries in the event queue: packets, commands and timeouts.
     #[doc(hidden)]
     pub fn pending(&self) -> usize {

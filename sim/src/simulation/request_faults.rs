@@ -10,6 +10,7 @@ use super::faults::Code;
 use super::incidents::What;
 use super::instances::{InstanceFault, InstanceId};
 use crate::base::facts::{EventId, MessageRuleId, Side};
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::net::rules::Verdict;
 use kafka::command::NodeCommand;
@@ -75,6 +76,7 @@ impl Identity {
             Request::JoinGroup(it) => Some((&it.group, &it.member)),
             Request::SyncGroup(it) => Some((&it.group, &it.member)),
             Request::Heartbeat(it) => Some((&it.group, &it.member)),
+            Request::ConsumerGroupHeartbeat(it) => Some((&it.group, &it.member)),
             Request::OffsetCommit(it) => Some((&it.group, &it.member)),
             Request::TxnOffsetCommit(it) => Some((&it.group.group, &it.group.member)),
             _ => None,
@@ -105,7 +107,9 @@ impl ClientFault {
     pub fn apis(self) -> &'static [ApiKey] {
         use ApiKey::*;
         match self {
-            ClientFault::Evict => &[JoinGroup, SyncGroup, Heartbeat, OffsetCommit, TxnOffsetCommit],
+            ClientFault::Evict => {
+                &[JoinGroup, SyncGroup, Heartbeat, ConsumerGroupHeartbeat, OffsetCommit, TxnOffsetCommit]
+            }
             ClientFault::Fence | ClientFault::TimeOut => {
                 &[Produce, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn]
             }
@@ -202,8 +206,8 @@ impl World {
             let transaction = |id| broker.transactions()?.transaction(id);
             let command = match (fault, victim.clone()) {
                 (ClientFault::Evict, Identity::Member { group, member }) => {
-                    let known = broker.groups().group(&group)?;
-                    let is_member = known.has(&member) || known.pending.contains_key(&member);
+                    let known = GroupView::of(broker.groups(), &group)?;
+                    let is_member = known.has(&member) || known.stored.pending.contains_key(&member);
                     is_member.then_some(NodeCommand::EvictMember { group, member })
                 }
                 (ClientFault::Fence, Identity::Producer(id)) => {

@@ -55,7 +55,6 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "exclude.internal.topics",
         Effect::Setting(ConfigKind::Consumer, "exclude.internal.topics"),
     ),
-    ("common/topic_pattern.rs", "KIP-848", Effect::Unreachable("only the classic group protocol exists")),
     (
         "common/topic_pattern.rs",
         "regular expression features",
@@ -136,6 +135,18 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "consumer/member.rs",
         "separate blocking call",
         Effect::None("the same requests are sent in the same order"),
+    ),
+    ("consumer/member/consumer_protocol.rs", "races", Effect::Documented("Races between the polling thread")),
+    ("consumer/member/consumer_protocol.rs", "CloseOptions", Effect::Unreachable("`close` has no options")),
+    (
+        "consumer/member/consumer_protocol.rs",
+        "outside of `poll`",
+        Effect::Documented("reconciles a new assignment only in `poll`"),
+    ),
+    (
+        "consumer/member/consumer_protocol.rs",
+        "first attempt",
+        Effect::Documented("does not send a `commitSync` that has already timed out"),
     ),
     ("consumer/membership.rs", "KAFKA-9823", Effect::Documented("KAFKA-9823")),
     ("consumer/poll.rs", "timers", Effect::Timing("a heartbeat is sent up to retry.backoff.ms sooner")),

@@ -255,6 +255,9 @@ fn every_config_field_has_kafkas_default() {
             "metadata.log.segment.ms" => broker.metadata_segment_ms.written(),
             "producer.id.expiration.check.interval.ms"
                 => broker.transactions.producer_expiration_check_interval.written(),
+            "group.consumer.session.timeout.ms" => broker.groups.session_timeout.written(),
+            "group.consumer.heartbeat.interval.ms" => broker.groups.heartbeat_interval.written(),
+            "group.consumer.assignment.interval.ms" => broker.groups.assignment_interval.written(),
         };
         // By default, a broker has one log directory, which also holds the metadata log.
         assert_eq!(broker.log_dirs.paths.len(), 1, "{version}");
@@ -273,6 +276,19 @@ fn every_config_field_has_kafkas_default() {
             "metadata.log.dir",
             // The only log directory of a simulated broker has a fixed path.
             "log.dir",
+            // The fields of these settings are private. `group_cases.rs` and `settings.rs` show their effects.
+            "group.consumer.assignors",
+            "group.consumer.max.assignment.interval.ms",
+            "group.consumer.max.heartbeat.interval.ms",
+            "group.consumer.max.session.timeout.ms",
+            "group.consumer.max.size",
+            "group.consumer.migration.policy",
+            "group.consumer.min.assignment.interval.ms",
+            "group.consumer.min.heartbeat.interval.ms",
+            "group.consumer.min.session.timeout.ms",
+            "group.consumer.regex.refresh.interval.ms",
+            "group.coordinator.append.linger.ms",
+            "group.coordinator.rebalance.protocols",
         ];
         // The simulator keeps the KRaft quorum timeouts in a separate struct, `QuorumConfig`. Check that their defaults
         // equal those of Kafka 4.4.0.
@@ -382,6 +398,8 @@ fn every_config_field_has_kafkas_default() {
             "max.poll.records" => consumer.group.max_poll_records.written(),
             "enable.auto.commit" => consumer.group.auto_commit.written(),
             "auto.commit.interval.ms" => consumer.group.auto_commit_interval.written(),
+            "group.protocol" => if consumer.group.has_consumer_protocol { "consumer" } else { "classic" }.to_owned(),
+            "group.remote.assignor" => consumer.group.remote_assignor.written(),
         };
         let names: Vec<&str> = consumer.group.assignors.iter().map(|assignor| assignor.name()).collect();
         let classes = default_text(ConfigKind::Consumer, "partition.assignment.strategy", version);

@@ -30,6 +30,7 @@ mod explore;
 mod false_alarms;
 mod file_formats;
 mod folder;
+mod group_cases;
 mod group_records;
 mod guided;
 mod hints;

@@ -94,3 +94,24 @@ fn planted_client_bugs_are_found() {
 fn planted_quorum_bugs_are_found() {
     all_are_found(OF_A_QUORUM);
 }
+
+#[test]
+fn each_planted_group_bug_violates_its_property() {
+    for (mistake, property) in [
+        ("partition-shared", "single-owner"),
+        ("any-epoch-commits", "committed-offset-owner"),
+        ("partition-left-out", "complete-target"),
+        ("group-epoch-falls", "group-epoch-monotone"),
+        ("never-handed-over", "group-converges"),
+        ("revokes-everything", "needed-revocation"),
+        ("targets-not-loaded", "complete-target"),
+        ("group-write-unreplicated", "committed-group-state"),
+        ("previous-epoch-fenced", "lost-heartbeat"),
+    ] {
+        let release = trial::museum::planted::wing_of(mistake).newest();
+        let is_found =
+            |trial: &u64| found_by(release, mistake, *trial).is_some_and(|(_, by)| by.contains(&property));
+        let found = hints::find_one(&format!("planted {mistake}"), 0..4 * TRIALS, is_found);
+        assert!(found.is_some(), "{mistake} did not violate {property}");
+    }
+}

@@ -50,7 +50,6 @@ fn an_upgrade_report_names_the_data_loss_of_4_1_and_keeps_text_as_text() {
         "an acknowledged record is lost",
         "of broker-2 has no effect in 4.1",
         "Java 17",
-        "new group coordinator",
         "the page cache absorbs",
         "<figure>",
     ] {

@@ -20,6 +20,11 @@ const NO_GROUP: &str =
 const NO_MEMBER: &str =
     "no group scenario reaches it; table tests of the coordinator and the members cover each value";
 
+const IN_GROUP_CASES: &str = "the recorded cases of `group_cases.rs` show each value";
+
+const IN_GROUP_TESTS: &str =
+    "no story reaches it; the coordinator's tests in `tests/consumer_groups.rs` show each value";
+
 const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
      shows it, and the producer has table tests";
 
@@ -190,6 +195,28 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("range-assignor", &["plain", "racks"], NO_GROUP),
     ("member-order", &["member-id", "instance-first"], NO_GROUP),
     ("subscription-generation", &["nowhere"], NO_GROUP),
+    ("returned-partition", &["next-heartbeat", "at-once"], IN_GROUP_TESTS),
+    ("replaced-pattern", &["inherited", "dropped"], IN_GROUP_TESTS),
+    ("converted-metadata", &["missing"], IN_GROUP_TESTS),
+    ("replacement-downgrade", &["never", "on-subscription", "on-stale-target"], IN_GROUP_TESTS),
+    ("disabled-migration", &["admitted", "refused"], IN_GROUP_TESTS),
+    ("pattern-refresh", &["on-change", "periodic"], IN_GROUP_TESTS),
+    ("transactional-group", &["deleted", "kept"], IN_GROUP_TESTS),
+    ("open-batch", &["unloads", "throws"], IN_GROUP_TESTS),
+    ("second-revocation", &["next-epoch", "same-epoch"], IN_GROUP_CASES),
+    ("dropped-pattern", &["same-epoch", "new-epoch"], IN_GROUP_CASES),
+    ("unsubscribed-topics", &["at-once"], IN_GROUP_CASES),
+    ("classic-rejoin", &["group-epoch", "assignment-epoch"], IN_GROUP_CASES),
+    ("described-revocation", &["omitted", "listed"], IN_GROUP_CASES),
+    ("full-group", &["refuses", "admits"], IN_GROUP_CASES),
+    ("changed-assignor", &["same-epoch", "new-epoch"], IN_GROUP_CASES),
+    ("emptied-group", &["behind", "raised"], IN_GROUP_CASES),
+    ("changed-instance", &["occupied", "released"], IN_GROUP_CASES),
+    (
+        "uniform-quota",
+        &["first-members", "owners"],
+        "the assignor's own tests and Kafka's recorded assignments show both values",
+    ),
     ("new-member", &["at-once", "expires"], NO_MEMBER),
     (
         "failed-commit",
@@ -361,7 +388,7 @@ fn every_rule_value_decides_a_scenario() {
     let mut never = Vec::new();
     // Skip the rules that have their own tests. The rule `planted` adds deliberate bugs that no Kafka release has, and
     // is tested in `planted.rs`. The rules of the KRaft quorum are also tested separately.
-    let left_out = [vec!["planted"], quorum::names()].concat();
+    let left_out = [vec!["planted", "planted-in-groups"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
     for rule in rules {
         let (mentioning, others): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|one| one.mentions(&rule));

@@ -20,9 +20,18 @@ use trial::scenario::validate::validate;
 /// the setting.
 const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft", &["4.4", "3.9"])];
 
-/// The only setting that this test allows to neither change a run nor cause a warning. The simulator merely checks that
-/// `broker.id` equals the number in the broker's name, such as 1 for `broker-1`.
-const ONLY_CHECKED: &str = "broker.id";
+/// The only settings that this test allows to neither change a run nor cause a warning. The simulator merely checks
+/// that `broker.id` equals the number in the broker's name, such as 1 for `broker-1`. The others are limits for the
+/// settings of the broker, and for those that a real client gives to a group.
+const ONLY_CHECKED: [&str; 7] = [
+    "broker.id",
+    "group.consumer.max.assignment.interval.ms",
+    "group.consumer.max.heartbeat.interval.ms",
+    "group.consumer.max.session.timeout.ms",
+    "group.consumer.min.assignment.interval.ms",
+    "group.consumer.min.heartbeat.interval.ms",
+    "group.consumer.min.session.timeout.ms",
+];
 
 /// The only topic setting that changes a log but has no broker setting as its default.
 const ONLY_OF_TOPICS: &str = "internal.segment.bytes";
@@ -107,9 +116,13 @@ fn a_setting_changes_a_run_unless_trial_warns() {
             // Pad the setting's value with spaces, to test that the simulator ignores them as Kafka does.
             settings[name] = json!(format!(" {value} "));
         };
-        let mut without = scenarios[&scenario].clone();
-        others.iter().for_each(|(name, value)| set(&mut without, name, value));
-        for ((controller, releases), value) in CONTROL_PLANES.into_iter().zip(value.split('|').cycle()) {
+        let cases = value.split('|').cycle().zip(scenario.split('|').cycle());
+        for ((controller, releases), (value, scenario)) in CONTROL_PLANES.into_iter().zip(cases) {
+            if scenario == "refused" {
+                continue;
+            }
+            let mut without = scenarios[scenario].clone();
+            others.iter().for_each(|(name, value)| set(&mut without, name, value));
             let mut with = without.clone();
             set(&mut with, &name, value);
             let has_it =
@@ -129,7 +142,7 @@ fn a_setting_changes_a_run_unless_trial_warns() {
                 .any(|note| no_effect.iter().any(|start| note.starts_with(start)));
             let place = format!("{} setting {name} in {release} with {controller}", kind.name());
             match (before != after.hash, warns) {
-                (false, false) if name != ONLY_CHECKED => {
+                (false, false) if !ONLY_CHECKED.contains(&name.as_str()) => {
                     wrong.push(format!("{place}: no effect, and no warning"))
                 }
                 (true, true) => wrong.push(format!("{place}: a warning, although it has an effect")),

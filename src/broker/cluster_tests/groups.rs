@@ -78,7 +78,8 @@ impl Cluster {
 
     fn committed(&mut self, node: usize) -> Result<i64, KafkaError> {
         let partitions = Some(vec![tp("orders-0")]);
-        let request = OffsetFetchRequest { group: "g".into(), partitions, require_stable: false };
+        let request =
+            OffsetFetchRequest { member: None, group: "g".into(), partitions, require_stable: false };
         match self.answer(node, request, 0) {
             Some(Response::OffsetFetch(answer)) => match answer.error {
                 Some(error) => Err(error),

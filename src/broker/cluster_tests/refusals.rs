@@ -152,7 +152,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             cases
         }
         ApiKey::OffsetFetch => {
-            let request = offset_fetch::OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false };
+            let request = offset_fetch::OffsetFetchRequest { member: None, group: "g".into(), partitions: None, require_stable: false };
             vec![("not the coordinator", Follower, request.into(), NotCoordinator)]
         }
         // A broker rejects FindCoordinator only in a cluster without internal topics, so this test case runs in
@@ -183,6 +183,11 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
         ApiKey::ConsumerGroupDescribe => {
             let error = if facts.era.has_zookeeper() { UnsupportedVersion } else { NotCoordinator };
             vec![("not the coordinator", Follower, consumer_group_describe::ConsumerGroupDescribeRequest::new("g".into()).into(), error)]
+        }
+        ApiKey::ConsumerGroupHeartbeat => {
+            let error = if facts.era.has_zookeeper() { UnsupportedVersion } else { NotCoordinator };
+            let request = consumer_group_heartbeat::ConsumerGroupHeartbeatRequest { group: "g".into(), member: "m".into(), epoch: 1, ..Default::default() };
+            vec![("not the coordinator", Follower, request.into(), error)]
         }
         // A broker rejects ListGroups only while its coordinator is loading, which `group::tests` covers.
         ApiKey::ListGroups => Vec::new(),

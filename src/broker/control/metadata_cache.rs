@@ -10,6 +10,7 @@
 //! Left out: multiple listeners (a broker has one).
 
 use crate::error::KafkaError;
+use crate::group::topics::TopicInfo;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata, TopicMetadata};
@@ -35,12 +36,15 @@ struct MetadataSnapshot {
     live: Vec<(BrokerId, NodeId)>,
     racks: Vec<(BrokerId, Arc<str>)>,
     controller: Option<BrokerId>,
+    /// The number of updates so far.
+    version: u64,
 }
 
 impl MetadataCache {
     /// Applies an UpdateMetadata request to the cache.
     pub fn update(&mut self, request: UpdateMetadataRequest) {
         let snapshot = Arc::make_mut(&mut self.snapshot);
+        snapshot.version += 1;
         snapshot.controller = (request.controller.0 >= 0).then_some(request.controller);
         snapshot.live = request.live_brokers;
         snapshot.racks = request.racks;
@@ -73,6 +77,32 @@ impl MetadataCache {
     #[inline]
     pub(in crate::broker) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.snapshot.topic_ids.get(&topic).copied()
+    }
+
+    /// Returns a number that changes with each update.
+    pub(in crate::broker) fn version(&self) -> u64 {
+        self.snapshot.version
+    }
+
+    /// Returns the topics that have an id, for the group coordinator.
+    pub(in crate::broker) fn topic_infos(&self) -> Vec<TopicInfo> {
+        let racks_of = |state: &LeaderAndIsrPartition| {
+            let mut racks: Vec<Arc<str>> =
+                state.replicas.iter().filter_map(|broker| self.rack(*broker)).collect();
+            racks.sort();
+            racks
+        };
+        let infos = self.snapshot.topics.iter().filter_map(|(topic, partitions)| {
+            let racks =
+                partitions.values().take_while(|_| !self.snapshot.racks.is_empty()).map(racks_of).collect();
+            Some(TopicInfo {
+                topic: *topic,
+                id: self.topic_id(*topic)?,
+                partitions: partitions.len() as i32,
+                racks,
+            })
+        });
+        infos.collect()
     }
 
     /// Returns the name of each topic that has an id.

@@ -269,6 +269,23 @@ impl ReplicaManager {
         self.exit_if_failed(env);
     }
 
+    /// Appends a batch for a coordinator that waits for the high watermark itself (`CoordinatorPartitionWriter`).
+    /// Returns the offsets of the batch.
+    pub(in crate::broker) fn append_as_leader(
+        &mut self,
+        tp: TopicPartition,
+        records: RecordSet,
+        own: NodeId,
+        env: &mut Env<'_>,
+    ) -> Result<std::ops::Range<Offset>, KafkaError> {
+        if self.is_halted() {
+            return Err(KafkaError::KafkaStorageError);
+        }
+        let status = self.append(tp, records, Acks::Leader, (own, CARRIES_LOG_START), None, env);
+        self.exit_if_failed(env);
+        status.outcome.result.map(|base| base..status.required)
+    }
+
     /// Checks leadership and `min.insync.replicas` before an append.
     fn validate_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
         let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;

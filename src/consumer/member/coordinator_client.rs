@@ -15,8 +15,10 @@ use crate::client::{Readiness, Route};
 use crate::consumer::back_off::Failed;
 use crate::consumer::membership::Phase;
 use crate::consumer::{Consumer, protocol};
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{CallId, Topic};
+use crate::messages::consumer_group_heartbeat::JOIN;
+use crate::messages::error_codes::ErrorField;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, Env};
@@ -35,6 +37,7 @@ impl Consumer {
         let before = std::mem::replace(&mut member.last_coordinator, now);
         if let Some(node) = before.filter(|before| now != Some(*before))
             && self.era.rules.former_coordinator.is_closed()
+            && self.member_mut().membership.is_classic()
         {
             self.client.disconnect(Route { node, channel: Channel::Coordinator }, env);
             self.take_losses(env);
@@ -45,11 +48,17 @@ impl Consumer {
     /// wake up to retry the others.
     pub(in crate::consumer) fn send_waiting(&mut self, env: &mut Env<'_>) -> Time {
         let (mut retry_at, mut looks) = (Time::NEVER, false);
+        let member = self.member_mut();
+        let waits_for_lookup = !member.membership.is_classic() && !member.is_closed;
         for (request, about) in std::mem::take(&mut self.member_mut().outbox) {
             let coordinator = self.member_mut().membership.coordinator();
             let to = match (&request, coordinator) {
                 (Request::FindCoordinator(_), _) => self.client.least_loaded_node(env).map(Route::from),
                 (_, Some((_, node))) => Some(Route { node, channel: Channel::Coordinator }),
+                (Request::OffsetCommit(_) | Request::OffsetFetch(_), None) if waits_for_lookup => {
+                    self.member_mut().enqueue(request, about);
+                    continue;
+                }
                 (_, None) if about.waits_for_coordinator() => {
                     let member = self.member_mut();
                     let find = member.membership.look_to_commit(env.now);
@@ -96,9 +105,21 @@ impl Consumer {
         if looks { self.send_waiting(env).min(retry_at) } else { retry_at }
     }
 
-    fn send_to_coordinator(&mut self, to: Route, request: Request, about: RequestPurpose, env: &mut Env<'_>) {
+    fn send_to_coordinator(
+        &mut self,
+        to: Route,
+        mut request: Request,
+        mut about: RequestPurpose,
+        env: &mut Env<'_>,
+    ) {
         let api = request.api();
-        let version = self.client.version(to, api).expect("every release supports the group APIs");
+        let Some(version) = self.client.version(to, api) else {
+            assert_eq!(api, ApiKey::ConsumerGroupHeartbeat, "every release supports the other group APIs");
+            return self.on_heartbeat_error(KafkaError::UnsupportedVersion.into(), env);
+        };
+        if !self.member_mut().membership.is_classic() {
+            self.set_epoch(&mut request, &mut about);
+        }
         self.note_request(&request, env);
         let usual = self.config.request_timeout;
         let of_rebalance = self.config.group.max_poll_interval + JOIN_GROUP_LAPSE;
@@ -117,6 +138,13 @@ impl Consumer {
                 let keeps = self.member_mut().membership.assigned().to_vec();
                 Note::Client(ClientNote::Joins { group: join.group.clone(), keeps })
             }),
+            Request::ConsumerGroupHeartbeat(heartbeat)
+                if heartbeat.epoch == JOIN && self.member_mut().attempts.heartbeats <= 1 =>
+            {
+                env.note(|| {
+                    Note::Client(ClientNote::Joins { group: heartbeat.group.clone(), keeps: Vec::new() })
+                });
+            }
             Request::SyncGroup(sync) if !sync.assignments.is_empty() => env.note(|| {
                 let assigned = sync.assignments.iter();
                 let assigned = assigned.map(|(member, bytes)| {
@@ -146,8 +174,10 @@ impl Consumer {
         let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
         let (now, fenced_member) = (env.now, self.era.rules.fenced_member);
         let member = self.member_mut();
-        match (about, response.into_parts().0) {
+        let (response, codes) = response.into_parts();
+        match (about, response) {
             (RequestPurpose::Former, _) => {}
+            (_, Response::ConsumerGroupHeartbeat(answer)) => self.on_consumer_heartbeat(answer, env),
             (_, response @ (Response::JoinGroup(_) | Response::SyncGroup(_))) => {
                 member.unread.push_back(response);
             }
@@ -160,6 +190,8 @@ impl Consumer {
                 if answer.coordinator.is_err() {
                     self.back_off(Failed::Search, env);
                     self.fail_waiting_commits(env);
+                } else {
+                    member.on_success(Failed::Search);
                 }
             }
             (_, Response::Heartbeat(answer)) => {
@@ -179,11 +211,22 @@ impl Consumer {
             }
             (_, Response::LeaveGroup(_)) => {}
             (RequestPurpose::Positions(generation), Response::OffsetFetch(answer)) => {
+                if let Some(error) = answer.error.map(|error| codes.code(ErrorField::TopLevel, error))
+                    && error == ErrorCode::STALE_MEMBER_EPOCH
+                {
+                    let (api, epoch) = (ApiKey::OffsetFetch.name(), generation);
+                    env.note(|| {
+                        Note::Client(ClientNote::EpochRefused { api, epoch, error: error.newest_name() })
+                    });
+                }
                 self.on_committed_positions(generation, answer, env);
             }
             (RequestPurpose::Commit(sent), Response::OffsetCommit(answer)) => {
-                let error = answer.partitions.iter().find_map(|(_, error)| *error);
-                self.on_commit_response(sent, error, env);
+                let error = answer.partitions.iter().find_map(|(of, error)| Some(codes.code(*of, (*error)?)));
+                match error {
+                    Some(ErrorCode::STALE_MEMBER_EPOCH) => self.on_stale_commit(sent, env),
+                    error => self.on_commit_response(sent, error.map(ErrorCode::closest), env),
+                }
             }
             (about, other) => unreachable!(
                 "a group member received a response that does not match its request: {about:?} {other:?}"
@@ -205,7 +248,7 @@ impl Consumer {
             RequestPurpose::Former => {}
             RequestPurpose::Membership(api) => {
                 membership.on_lost(api, env.now);
-                if api == ApiKey::Heartbeat {
+                if matches!(api, ApiKey::Heartbeat | ApiKey::ConsumerGroupHeartbeat) {
                     self.back_off_heartbeat(env);
                 }
                 if api == ApiKey::FindCoordinator {
@@ -241,8 +284,7 @@ impl Consumer {
                     let member = self.member_mut();
                     member.membership.on_sync(&answer, env.now);
                     if let Some(timer) = &mut member.auto_commit {
-                        timer.reset(env.now);
-                        timer.advance(std::mem::take(&mut member.commits_ahead));
+                        timer.restart(env.now, &mut member.commits_ahead);
                     }
                     None
                 }

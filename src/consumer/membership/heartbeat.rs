@@ -4,7 +4,7 @@
 //! its assignment (rule `member-heartbeat`). If the application does not poll for `max.poll.interval.ms`, the member
 //! leaves the group. A static member does not send LeaveGroup.
 
-use super::{Membership, Phase};
+use super::{MemberState, Membership, Phase};
 use crate::error::KafkaError;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
@@ -20,6 +20,9 @@ impl Membership {
         }
         if self.coordinator.is_none() {
             return self.look_for_coordinator(now);
+        }
+        if !self.is_classic() {
+            return self.heartbeat_if_due(now);
         }
         if now >= self.session_ends_at {
             self.coordinator = None;
@@ -44,6 +47,9 @@ impl Membership {
     /// Returns whether the heartbeat thread is alive and enabled.
     #[inline]
     fn sends_heartbeats(&self) -> bool {
+        if let Some(state) = self.member_state() {
+            return state != MemberState::Unsubscribed;
+        }
         let rule = self.era.rules.member_heartbeat;
         rule.is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable)
             && !self.has_ended_heartbeats()
@@ -66,7 +72,10 @@ impl Membership {
     pub fn deadline(&self) -> Time {
         match self.coordinator {
             _ if !self.sends_heartbeats() => Time::NEVER,
-            Some(_) => self.heartbeat_at.min(self.session_ends_at).min(self.leaves_at()),
+            Some(_) => match &self.consumer_protocol {
+                Some(own) => self.next_heartbeat(own),
+                None => self.heartbeat_at.min(self.session_ends_at).min(self.leaves_at()),
+            },
             None if !self.finds_coordinator => self.not_before,
             None => Time::NEVER,
         }
@@ -114,7 +123,10 @@ impl Membership {
     pub fn unsubscribe(&mut self) -> Option<Request> {
         let rebalances = matches!(self.phase, Phase::Rejoining | Phase::Syncing);
         self.give_up_all(self.era.rules.lost_partitions.are_lost_by_leaving(rebalances));
-        let request = self.leave("the consumer unsubscribed from all topics");
+        let request = match self.is_classic() {
+            true => self.leave("the consumer unsubscribed from all topics"),
+            false => self.leave_with_heartbeat(MemberState::Unsubscribed),
+        };
         (self.rejoin_needed, self.topics_differ, self.assignment_snapshot) = (false, false, None);
         (self.topics, self.joined) = (Vec::new(), Vec::new());
         self.join_requests = None;

@@ -87,7 +87,8 @@ impl Membership {
         if owned.is_empty() {
             return;
         }
-        let has_no_generation = self.generation == NO_GENERATION;
+        // A consumer with the consumer protocol that is closed goes by the last epoch that it had.
+        let has_no_generation = self.generation == NO_GENERATION && self.is_classic();
         let lost = (has_no_generation || is_late) && self.era.rules.lost_partitions.are_told_apart();
         self.events.push(if lost { RebalanceEvent::Lost(owned) } else { RebalanceEvent::Revoked(owned) });
     }

@@ -90,7 +90,8 @@ fn consumer_group_describe_makes_a_client_fall_back_to_describe_groups() {
     {
         let mut bench = Bench::of(release);
         bench.commit("", -1, 5);
-        assert_eq!(bench.coordinator.describe_consumer_group(GROUP).error, error, "{release}");
+        let described = bench.coordinator.describe_consumer_group(GROUP, &mut bench.env.env());
+        assert_eq!(described.error, error, "{release}");
     }
 }
 

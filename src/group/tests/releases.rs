@@ -204,6 +204,7 @@ fn a_tie_between_assignors_is_decided_by_the_hash_order() {
                     ..join("", instance)
                 });
             }
+            bench.complete_stores(None);
             bench.wait(6_000);
             assert_eq!(bench.joined()[0].protocol.as_deref(), Some(chosen), "{release}");
         }

@@ -1,7 +1,7 @@
 //! DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
 //!
-//! A request that alters several resources becomes one request for each. Only topics and brokers are resources:
-//! loggers, client metrics and groups get INVALID_REQUEST.
+//! A request that alters several resources becomes one request for each. The resources are topics, brokers and groups:
+//! loggers and client metrics get INVALID_REQUEST.
 
 use super::{Translation, error_fields};
 use crate::admin::config_alteration::check_operation;
@@ -15,8 +15,9 @@ use crate::messages::alter_configs::AlterConfigsRequest;
 use crate::messages::complete_incremental_alter_configs::{
     CompleteIncrementalAlterConfigsRequest, ConfigOperation,
 };
-use crate::messages::describe_configs::{
-    ConfigEntry, ConfigSource, DescribeConfigsRequest, DescribeConfigsResponse,
+use crate::messages::describe_configs::{ConfigEntry, ConfigSource, DescribeConfigsRequest};
+use crate::messages::group_configs::{
+    AlterGroupConfigsRequest, DescribeGroupConfigsRequest, DescribeGroupConfigsResponse,
 };
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::{Request, Response};
@@ -30,6 +31,9 @@ use std::sync::Arc;
 const TOPIC: i8 = 2;
 /// The resource type of brokers.
 const BROKER: i8 = 4;
+/// The resource type of groups, and the releases that have it.
+const GROUP: i8 = 32;
+const HAS_GROUPS: &[(Release, Release)] = &[(Release::new(4, 0, 0), Release::NEXT)];
 
 /// The operation that sets a value (`AlterConfigOp.OpType`).
 const SET: i8 = 0;
@@ -57,7 +61,7 @@ type ResourceKey = (i8, Arc<str>);
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut described =
         DescribeConfigsRequest { resources: Vec::new(), include_synonyms: request.bool("IncludeSynonyms") };
-    let (mut checked, mut seen) = (Vec::new(), BTreeSet::new());
+    let (mut checked, mut seen, mut requests) = (Vec::new(), BTreeSet::new(), Vec::<Request>::new());
     for fields in resources(request)? {
         let key = key(fields);
         let resource = resource(&key, context);
@@ -66,16 +70,41 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
             _ => key.clone(),
         };
         if seen.insert(identity) || checked.len() < seen.len() + MOST_REPEATS {
-            let names = fields.strs("ConfigurationKeys").iter().map(ToString::to_string).collect();
-            checked.push((key, resource.map(|resource| described.resources.push((resource, names)))));
+            let names: Vec<String> =
+                fields.strs("ConfigurationKeys").iter().map(ToString::to_string).collect();
+            // For a group, the names are kept to filter its response.
+            let outcome = match group(&key, context) {
+                Some(group) => group
+                    .map(|group| requests.push(DescribeGroupConfigsRequest { group }.into()))
+                    .map(|()| Some(names)),
+                None => resource.map(|resource| described.resources.push((resource, names))).map(|()| None),
+            };
+            checked.push((key, outcome));
         }
     }
-    Ok(Translation::one(described, move |response: DescribeConfigsResponse, context| {
-        let mut described = response.results.into_iter();
+    let has_synonyms = described.include_synonyms;
+    requests.push(described.into());
+    Ok(Translation::many(requests, move |mut responses: Vec<Response>, context| {
+        let Some(Response::DescribeConfigs(response)) = responses.pop() else {
+            unreachable!("the last request describes configs")
+        };
+        let (mut described, mut of_groups) = (response.results.into_iter(), responses.into_iter());
+        let mut next = |names: Option<Vec<String>>| match names.map(|names| (names, of_groups.next())) {
+            None => described.next().expect("the broker describes each resource"),
+            Some((
+                names,
+                Some(Response::DescribeGroupConfigs(DescribeGroupConfigsResponse { mut entries })),
+            )) => {
+                entries.retain(|entry| names.is_empty() || names.contains(&entry.name));
+                entries.iter_mut().for_each(|entry| entry.synonyms.retain(|_| has_synonyms));
+                Ok(entries)
+            }
+            Some(_) => unreachable!("the broker describes each group"),
+        };
         let results = checked.into_iter().map(|(key, checked)| {
             let empty = context.release.is_in(LEAVES_DEFAULTS).then_some("");
             let named = fields! { ResourceType: key.0, ResourceName: key.1.clone(), ErrorMessage: empty };
-            match checked.and_then(|()| described.next().expect("the broker describes each resource")) {
+            match checked.and_then(&mut next) {
                 Ok(entries) => {
                     let entries: Vec<Struct> = entries.into_iter().map(|one| entry(one, context)).collect();
                     named.and(fields! { Configs: entries })
@@ -91,19 +120,14 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
 }
 
 pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    alter_each(
-        request,
-        context,
-        |_| SET,
-        |resource, operations, validate_only| {
-            let setting = |(name, operation)| match operation {
-                ConfigOperation::Set(value) => (name, value),
-                other => unreachable!("AlterConfigs has no operation {other:?}"),
-            };
-            AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect(), validate_only)
-                .into()
-        },
-    )
+    alter_each(request, context, (|_| SET, true), |resource, operations, validate_only| {
+        let setting = |(name, operation)| match operation {
+            ConfigOperation::Set(value) => (name, value),
+            other => unreachable!("AlterConfigs has no operation {other:?}"),
+        };
+        AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect(), validate_only)
+            .into()
+    })
 }
 
 pub(super) fn alter_incrementally(
@@ -113,7 +137,7 @@ pub(super) fn alter_incrementally(
     alter_each(
         request,
         context,
-        |config| config.i8("ConfigOperation"),
+        (|config| config.i8("ConfigOperation"), false),
         |resource, operations, validate_only| {
             CompleteIncrementalAlterConfigsRequest::new(resource, operations, validate_only).into()
         },
@@ -125,7 +149,7 @@ pub(super) fn alter_incrementally(
 fn alter_each(
     request: &Struct,
     context: &mut Context<'_>,
-    type_of: fn(&Struct) -> i8,
+    (type_of, deletes_others): (fn(&Struct) -> i8, bool),
     build: fn(ConfigResource, Operations, bool) -> Request,
 ) -> Result<Translation, Refusal> {
     let resources = resources(request)?;
@@ -139,11 +163,15 @@ fn alter_each(
         }
         // At the memory limit, refuse changes to broker settings, because a broker can have any number of listener
         // settings. Topic settings can still change, because a shorter retention frees memory.
-        if key(fields).0 == BROKER && context.is_memory_full() {
-            let message = "Trial has reached its memory limit, and stores no broker settings.";
+        if [BROKER, GROUP].contains(&key(fields).0) && context.is_memory_full() {
+            let message = "Trial has reached its memory limit, and stores no settings of brokers or groups.";
             return Err(OperatorError::new(KafkaError::PolicyViolation, message));
         }
         let operations = operations(fields.structs("Configs"), type_of)?;
+        if let Some(group) = group(&key(fields), context).transpose()? {
+            let validate_only = request.bool("ValidateOnly");
+            return Ok(AlterGroupConfigsRequest { group, operations, deletes_others, validate_only }.into());
+        }
         let resource = altered_resource(&key(fields), &operations, context)?;
         Ok(build(resource, operations, request.bool("ValidateOnly")))
     };
@@ -171,6 +199,14 @@ fn key(resource: &Struct) -> ResourceKey {
     (resource.i8("ResourceType"), resource.str("ResourceName"))
 }
 
+/// Returns the group id, if the resource is a group and the release has settings for groups.
+fn group((kind, name): &ResourceKey, context: &Context<'_>) -> Option<Result<Arc<str>, OperatorError>> {
+    let valid = || {
+        Some(name.clone()).filter(|name| !name.is_empty()).ok_or_else(|| invalid("The group id is empty."))
+    };
+    (*kind == GROUP && context.release.is_in(HAS_GROUPS)).then(valid)
+}
+
 fn resource((kind, name): &ResourceKey, context: &mut Context<'_>) -> Result<ConfigResource, OperatorError> {
     match *kind {
         TOPIC => context.topic(name).map(ConfigResource::Topic).map_err(|_| {
@@ -182,7 +218,7 @@ fn resource((kind, name): &ResourceKey, context: &mut Context<'_>) -> Result<Con
             Err(_) => Err(invalid(format!("Broker id must be an integer, but it is: {name}"))),
         },
         _ => Err(invalid(format!(
-            "Unsupported resource type {kind}: Trial has configs only for topics and brokers."
+            "Unsupported resource type {kind}: Trial has configs only for topics, brokers and, from Kafka 4.0 on, groups."
         ))),
     }
 }

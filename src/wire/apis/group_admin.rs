@@ -1,13 +1,12 @@
-//! DescribeGroups, ConsumerGroupDescribe, ListGroups and DeleteGroups. Each group that a request names becomes one
+//! DescribeGroups, ListGroups and DeleteGroups. Each group that a request names becomes one
 //! request to the broker.
 
 use super::{Translation, distinct, limit_repeats};
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::messages::consumer_group_describe::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
 use crate::messages::delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
 use crate::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse};
-use crate::messages::list_groups::{CLASSIC, ListGroupsRequest, ListGroupsResponse};
+use crate::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
@@ -19,10 +18,14 @@ const GROUP_OPERATIONS: &[(Release, i32)] = &[
     (Release::new(4, 0, 0), 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11),
 ];
 
+/// Returns the operations that the client may perform on a group, if the request asks for them.
+pub(super) fn operations(request: &Struct, context: &Context<'_>) -> Option<i32> {
+    context.release.look_up(GROUP_OPERATIONS).copied().filter(|_| request.bool("IncludeAuthorizedOperations"))
+}
+
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let groups = limit_repeats(request.strs("Groups"), Clone::clone);
-    let operations = context.release.look_up(GROUP_OPERATIONS).copied();
-    let operations = operations.filter(|_| request.bool("IncludeAuthorizedOperations"));
+    let operations = operations(request, context);
     let requests = groups.iter().map(|group| DescribeGroupsRequest::new(group.clone()).into()).collect();
     Ok(Translation::many(requests, move |responses: Vec<DescribeGroupsResponse>, _| {
         let described = groups.into_iter().zip(responses).map(|(group, response)| {
@@ -51,25 +54,8 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     }))
 }
 
-pub(super) fn describe_consumer_groups(
-    request: &Struct,
-    _: &mut Context<'_>,
-) -> Result<Translation, Refusal> {
-    let groups = limit_repeats(request.strs("GroupIds"), Clone::clone);
-    let requests =
-        groups.iter().map(|group| ConsumerGroupDescribeRequest::new(group.clone()).into()).collect();
-    Ok(Translation::many(requests, |responses: Vec<ConsumerGroupDescribeResponse>, _| {
-        let described = groups.into_iter().zip(responses).map(|(group, response)| {
-            let reason = if response.is_classic { "is not a consumer group" } else { "not found" };
-            let message = error_message(response.error, &group, reason);
-            fields! { ErrorCode: response.error, ErrorMessage: message, GroupId: group }
-        });
-        fields! { Groups: described.collect::<Vec<_>>() }
-    }))
-}
-
 /// Returns Kafka's error message for GROUP_ID_NOT_FOUND, unless the group id makes it too long for a string field.
-fn error_message(error: ErrorCode, group: &str, reason: &str) -> Option<String> {
+pub(super) fn error_message(error: ErrorCode, group: &str, reason: &str) -> Option<String> {
     let message = (error == ErrorCode::GROUP_ID_NOT_FOUND).then(|| format!("Group {group} {reason}."));
     message.filter(|message| i16::try_from(message.len()).is_ok())
 }
@@ -83,7 +69,7 @@ pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation,
                 GroupId: listed.group,
                 ProtocolType: listed.protocol_type,
                 GroupState: listed.state,
-                GroupType: CLASSIC,
+                GroupType: listed.group_type,
             }
         });
         fields! { ErrorCode: response.error, Groups: groups.collect::<Vec<_>>() }

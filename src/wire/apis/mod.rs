@@ -2,6 +2,7 @@
 
 pub(crate) mod api_versions;
 mod configs;
+mod consumer_groups;
 #[cfg(test)]
 mod coordinator_tests;
 mod fetch;
@@ -59,7 +60,8 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::OffsetFetch, offset_fetch::translate).translated_from(1),
     Api::new(ApiKey::OffsetDelete, offset_commit::delete),
     Api::new(ApiKey::DescribeGroups, group_admin::describe),
-    Api::new(ApiKey::ConsumerGroupDescribe, group_admin::describe_consumer_groups),
+    Api::new(ApiKey::ConsumerGroupHeartbeat, consumer_groups::heartbeat),
+    Api::new(ApiKey::ConsumerGroupDescribe, consumer_groups::describe),
     Api::new(ApiKey::ListGroups, group_admin::list),
     Api::new(ApiKey::DeleteGroups, group_admin::delete),
     Api::new(ApiKey::InitProducerId, transactions::init_producer_id),

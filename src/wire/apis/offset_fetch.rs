@@ -3,16 +3,18 @@
 //! The coordinator stores offsets by topic name. If a request of version 10 asks for all of a group's offsets, a
 //! Metadata request therefore gets the topic ids from the same broker.
 //!
-//! Left out: version 0, which reads offsets from ZooKeeper, and is not offered. The member id and epoch of version 9
-//! are ignored, as Kafka does for classic groups.
+//! Left out: version 0, which reads offsets from ZooKeeper, and is not offered.
 
 use super::offset_commit::answers_each_entry;
 use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
 use super::{Translation, limit_repeats};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicId};
+use crate::messages::error_codes::ErrorField;
 use crate::messages::metadata::MetadataRequest;
-use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
+use crate::messages::offset_fetch::{
+    CommittedOffset, FetchingMember, OffsetFetchRequest, OffsetFetchResponse,
+};
 use crate::messages::{Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
@@ -24,6 +26,8 @@ use std::sync::Arc;
 const HAS_GROUP_ERROR: i16 = 2;
 /// The first version with a list of groups (KIP-709).
 const HAS_GROUP_LIST: i16 = 8;
+/// The first version that names the member of a consumer group.
+const HAS_MEMBER: i16 = 9;
 /// The first version that has topic ids instead of names.
 const HAS_IDS: i16 = 10;
 
@@ -33,6 +37,7 @@ const REQUEST: Layout = Layout { partitions: "PartitionIndexes", ..RESPONSE };
 /// A group in a request.
 struct RequestedGroup {
     group: Arc<str>,
+    member: Option<FetchingMember>,
     /// The requested partitions. `None` means all partitions for which the group has offsets.
     partitions: Option<Vec<Requested>>,
     /// The response's entries for the requested topics that have no partitions.
@@ -62,7 +67,11 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
             TopicKey::Name(name) => fields! { Name: name },
             TopicKey::Id(id) => fields! { TopicId: id },
         });
+        let sender = (context.version >= HAS_MEMBER)
+            .then(|| (entry.nullable_str("MemberId"), entry.i32("MemberEpoch")));
+        let sender = sender.filter(|(id, epoch)| id.is_some() || *epoch >= 0);
         groups.push(RequestedGroup {
+            member: sender.map(|(id, epoch)| FetchingMember::new(id.unwrap_or_default(), epoch)),
             group: entry.str("GroupId"),
             partitions,
             empty_topics: empty_topics.collect(),
@@ -71,6 +80,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let fetch = |requested: &RequestedGroup| OffsetFetchRequest {
         group: requested.group.clone(),
         partitions: requested.partitions.as_deref().map(accepted),
+        member: requested.member.clone(),
         require_stable: request.bool("RequireStable"),
     };
     let mut requests: Vec<Request> = groups.iter().map(|requested| fetch(requested).into()).collect();
@@ -83,8 +93,11 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
 fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut Context<'_>) -> Struct {
     let (mut fetched, mut ids) = (Vec::new(), BTreeMap::new());
     for response in responses {
+        let (response, codes) = response.into_parts();
         match response {
-            Response::OffsetFetch(response) => fetched.push(response),
+            Response::OffsetFetch(response) => {
+                fetched.push((response.error.map(|error| codes.code(ErrorField::TopLevel, error)), response));
+            }
             Response::Metadata(metadata) => {
                 ids.extend(metadata.topics.iter().filter_map(|topic| Some((topic.topic, topic.topic_id?))));
             }
@@ -93,8 +106,7 @@ fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut 
     }
     ids.iter().for_each(|(topic, id)| context.learn_topic_id(*topic, *id));
     let version = context.version;
-    let mut results = groups.into_iter().zip(fetched).map(|(requested, response)| {
-        let error = response.error;
+    let mut results = groups.into_iter().zip(fetched).map(|(requested, (error, response))| {
         let topics = match requested.partitions {
             _ if error.is_some() && version >= HAS_GROUP_ERROR => Struct::default(),
             Some(partitions) => {

@@ -26,14 +26,9 @@ const LAYOUT: [&str; 6] = [
 ];
 
 /// Client settings that are never copied, each with the value that the simulation uses anyway, and the reason.
-const SPECIAL: [(&str, &str, &str); 4] = [
+const SPECIAL: [(&str, &str, &str); 3] = [
     ("client.id", "", "each simulated client has its own name"),
     ("transactional.id", "", "the traffic uses no transactions; see `transform` in `trial help verbs`"),
-    (
-        "group.protocol",
-        "classic",
-        "the consumers use the classic protocol, because Trial does not simulate KIP-848",
-    ),
     ("transaction.two.phase.commit.enable", "false", "Trial does not simulate two-phase commit"),
 ];
 

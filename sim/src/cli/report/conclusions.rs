@@ -20,9 +20,6 @@ const MOST_CAUSES: usize = 5;
 pub(super) const MIGRATION: &str = "There is no direct upgrade: the cluster must first migrate to KRaft, in 3.9 at the \
     latest. This compares ZooKeeper with KRaft, so a difference may come from the migration and not from the release.";
 
-const OLD_COORDINATOR: &str = "**Not simulated:** the new group coordinator, which serves all groups from Kafka 4.0 on. \
-    The figures for consumers come from the coordinator of 3.x.";
-
 /// Escapes a message of Trial, without the backticks around its names.
 pub(super) fn plain(text: &str) -> String {
     markdown_text(&text.replace('`', ""))
@@ -48,8 +45,6 @@ pub(super) fn of(findings: &Findings<'_>) -> Vec<String> {
     all.extend(subject.own.warning().map(|warning| item("Left out", &warning)));
     all.push(best_setting(findings));
     all.extend(upgraded.iter().flat_map(upgrade));
-    let newest = upgraded.as_ref().map_or(&subject.era, |upgraded| &upgraded.subject.era);
-    all.extend((!newest.has_zookeeper()).then(|| OLD_COORDINATOR.to_owned()));
     all
 }
 

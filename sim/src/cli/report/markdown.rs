@@ -252,8 +252,7 @@ pub(super) fn limits(findings: &Findings<'_>) -> Vec<String> {
          show rare failures; trial explore searches for those.",
         "Waits come from Kafka's timeouts and protocol. Machines have unlimited capacity and the logs are short, so \
          catching up, log recovery and a cold JVM take longer in a real cluster.",
-        "Clients behave as Kafka's Java clients, with the classic group protocol. Trial simulates the classic \
-         group coordinator also for 4.x, where Kafka has a new one.",
+        "Clients behave as Kafka's Java clients.",
         "A wait that had not ended with its run is marked with \"at least\". A send that is unanswered then would \
          fail after delivery.timeout.ms if the outage lasted.",
         "Each group's first rebalance, before the traffic starts, counts as one rebalance.",

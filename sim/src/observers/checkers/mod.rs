@@ -175,6 +175,11 @@ properties! {
     retention_allows,
     compaction_keeps_latest,
     compacted_replicas_agree,
+    committed_group_state,
+    complete_target,
+    group_epoch_monotone,
+    lost_heartbeat,
+    needed_revocation,
 }
 
 /// A violation as a checker reports it, before duplicates are removed.
@@ -558,8 +563,7 @@ impl Checks {
             let mut context = Context { at, event, nodes, ledger, force, findings };
             external.on_replica_changed(*node, *partition, nodes);
             if partition.topic.name() == OFFSETS_TOPIC {
-                coordinator_loads::on_replica_changed(*node, *partition, groups, history, &mut context);
-                groups.on_replica_changed(*node, *partition, nodes, at);
+                groups.on_replica_changed(*node, *partition, history, &mut context);
                 at_least_once.on_commits(groups, history, &mut context);
             }
             let Some((change, view, committed_log, ever_deleted)) =
@@ -622,6 +626,7 @@ impl Checks {
             start_is_told::on_delivery(*node, delivery, end_offset_monotone, history, &mut context);
             definite_error.on_delivery(*node, delivery, history, &mut context);
             single_owner::on_delivery(*node, delivery, history, &mut context);
+            lost_heartbeat::on_delivery(*node, delivery, history, &mut context);
             committed_offset_owner::on_delivery(*node, delivery, groups, history, &mut context);
             one_member_per_instance.on_delivery(*node, delivery, history, &mut context);
             at_least_once.on_delivery(*node, &received[index].1, history, nodes);

@@ -2,6 +2,7 @@
 
 use super::Value;
 use super::meter::Meter;
+use crate::base::groups::GroupView;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
 use kafka::group::metadata::GroupState;
@@ -67,7 +68,7 @@ pub(super) fn value(broker: &Broker, meters: &Meters, started: Time, now: Time, 
         "NumDelayedOperations" => return whole(broker.delayed_operations(purgatory).map(|size| size as u64)),
         "NumGroups" => broker.groups().groups().count(),
         "NumGroupsStable" => {
-            broker.groups().groups().filter(|group| group.state == GroupState::Stable).count()
+            GroupView::all(broker.groups()).filter(|group| group.state() == GroupState::Stable).count()
         }
         "NumOffsets" => broker.groups().groups().map(|group| group.offsets.len()).sum(),
         "OfflineLogDirectoryCount" => broker.offline_directories().count(),

@@ -271,7 +271,7 @@ impl MemberSensors {
     fn on_request(&mut self, request: &Request, of: NodeId) {
         match request {
             Request::JoinGroup(_) | Request::SyncGroup(_) => self.joining_with = Some(of),
-            Request::Heartbeat(_) => self.heartbeats += 1,
+            Request::Heartbeat(_) | Request::ConsumerGroupHeartbeat(_) => self.heartbeats += 1,
             _ => {}
         }
     }
@@ -284,6 +284,11 @@ impl MemberSensors {
             Response::SyncGroup(answer) => {
                 self.rebalances += u64::from(answer.error.is_none());
                 answer.error.is_some()
+            }
+            // Kafka counts a rebalance when the member has applied the assignment.
+            Response::ConsumerGroupHeartbeat(answer) => {
+                self.rebalances += u64::from(answer.assignment.is_some());
+                answer.error.is_some_and(|error| !error.is_retriable())
             }
             _ => return,
         };

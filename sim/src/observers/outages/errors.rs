@@ -7,7 +7,7 @@ use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
 use kafka::coordinator::partition_for;
-use kafka::error::KafkaError;
+use kafka::error::{ErrorCode, KafkaError};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Response};
@@ -156,7 +156,7 @@ pub(crate) struct ClientError {
     /// The partition that the error is for. `None` for the error of a coordinator.
     partition: Option<TopicPartition>,
     api: ApiKey,
-    error: KafkaError,
+    error: ErrorCode,
     cause: Option<Cause>,
 }
 
@@ -178,7 +178,7 @@ impl ClientError {
 
     /// Explains an error that Kafka returns for only one reason, and that a retry cannot overcome.
     fn rejected_setting(&self) -> Option<&'static str> {
-        Some(match self.error {
+        Some(match self.error.known()? {
             KafkaError::MessageTooLarge => "a batch is larger than max.message.bytes (message.max.bytes)",
             KafkaError::RecordListTooLarge => "a batch is larger than segment.bytes",
             KafkaError::InvalidSessionTimeout => {
@@ -225,6 +225,7 @@ fn coordinator_error(response: &Response) -> Option<KafkaError> {
         Response::JoinGroup(it) => it.error,
         Response::SyncGroup(it) => it.error,
         Response::Heartbeat(it) => it.error,
+        Response::ConsumerGroupHeartbeat(it) => it.error.map(ErrorCode::closest),
         Response::OffsetCommit(it) => first(&it.partitions),
         Response::OffsetFetch(it) => {
             it.error.or_else(|| it.partitions.iter().find_map(|(_, offset)| offset.as_ref().err().copied()))
@@ -241,7 +242,7 @@ fn coordinator_error(response: &Response) -> Option<KafkaError> {
 impl ClientErrors {
     /// Stores the errors of a response that a producer or a consumer receives.
     pub fn on_response(&mut self, client: NodeId, response: &Response, nodes: &Nodes) {
-        let (response, _) = response.parts();
+        let (response, codes) = response.parts();
         let Some(api) = response.api() else { return };
         let mut add = |partition: Option<TopicPartition>, error: KafkaError| {
             let of_coordinator = || Cause::of_coordinator(nodes, client, api);
@@ -264,6 +265,10 @@ impl ClientErrors {
                     | KafkaError::ConcurrentTransactions
             );
             if cause.is_some() || !is_routine {
+                let of_partition = partition.map(|partition| codes.code(partition, error));
+                let stored = || codes.iter().map(|(_, code)| code).find(|code| code.closest() == error);
+                let own = if let Response::ConsumerGroupHeartbeat(it) = response { it.error } else { None };
+                let error = of_partition.or(own).or_else(stored).unwrap_or(error.into());
                 self.add(ClientError { client, partition, api, error, cause }, nodes.now);
             }
         };

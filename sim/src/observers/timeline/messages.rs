@@ -8,6 +8,7 @@ use super::TimelineContext;
 use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::message_lines;
 use kafka::ids::NodeId;
+use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use std::collections::{BTreeMap, VecDeque};
@@ -179,6 +180,11 @@ fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
                 Request::Fetch(_)
                     | Request::CompleteFetch(_)
                     | Request::Heartbeat(_)
+                    | Request::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest {
+                        epoch: 1..,
+                        owned: None,
+                        ..
+                    })
                     | Request::BrokerHeartbeat(_)
                     | Request::Metadata(_)
                     | Request::FindCoordinator(_)
@@ -194,6 +200,9 @@ fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
                     fetch.error.is_none() && fetch.partitions.iter().all(is_dull)
                 }
                 Response::Heartbeat(answer) => answer.error.is_none(),
+                Response::ConsumerGroupHeartbeat(answer) => {
+                    answer.error.is_none() && answer.assignment.is_none()
+                }
                 Response::BrokerHeartbeat(_) | Response::Metadata(_) | Response::FindCoordinator(_) => true,
                 _ => false,
             };

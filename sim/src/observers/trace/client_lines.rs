@@ -180,12 +180,13 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             Zoom::Messages,
             format!("{partition_prefix}position set to {offset}", partition_prefix = context.of(*partition)),
         ),
-        ClientNote::CoordinatorFound { .. } => {
+        ClientNote::CoordinatorFound { .. } | ClientNote::EpochRefused { .. } => {
             Wording { once: true, ..plain(Zoom::Story, group_lines::of_member(note, context)) }
         }
-        ClientNote::Joins { .. } | ClientNote::DealsOut { .. } | ClientNote::PollTimedOut { .. } => {
-            plain(Zoom::Story, group_lines::of_member(note, context))
-        }
+        ClientNote::Joins { .. }
+        | ClientNote::DealsOut { .. }
+        | ClientNote::PollTimedOut { .. }
+        | ClientNote::RevokesSlowly { .. } => plain(Zoom::Story, group_lines::of_member(note, context)),
         ClientNote::InstanceFenced { decided } => {
             let text = "is FENCED, and stops its heartbeats: its group.instance.id has another member id";
             Wording { decided: Some(*decided), once: true, ..plain(Zoom::Story, text) }

@@ -13,9 +13,10 @@ use kafka::consumer::membership::RebalanceEvent;
 use kafka::consumer::protocol;
 use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::{ErrorCode, KafkaError};
 use kafka::group::rebalance::Reason;
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::messages::error_codes::{ErrorCodes, ErrorField};
 use kafka::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
@@ -26,12 +27,12 @@ use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use kafka::note::{ClientNote, GroupNote, OffsetsRemoval};
 use kafka::time::Micros;
 
-fn refused(error: Option<KafkaError>, era: &Era, otherwise: impl FnOnce() -> String) -> String {
-    error.map_or_else(otherwise, |error| error.name(era).to_owned())
+fn refused(error: Option<impl Into<ErrorCode>>, era: &Era, otherwise: impl FnOnce() -> String) -> String {
+    error.map_or_else(otherwise, |error| error.into().name(era).to_owned())
 }
 
 /// Formats partitions as `t-0 t-1`, or as `nothing` if there are none.
-fn partitions(partitions: &[TopicPartition]) -> String {
+pub(super) fn partitions(partitions: &[TopicPartition]) -> String {
     let names: Vec<String> = partitions.iter().map(TopicPartition::to_string).collect();
     if names.is_empty() { "nothing".to_owned() } else { few(&names, " ") }
 }
@@ -83,6 +84,9 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     let has_ended = member.is_some_and(|member| member.application.has_ended());
     let does = match member.map(|member| member.application.doing) {
         _ if has_ended => "its application has exited and does not poll".to_owned(),
+        _ if member.is_some_and(|member| member.listener_returns_at().is_some()) => {
+            "RUNNABLE in onPartitionsRevoked, called by KafkaConsumer.poll".to_owned()
+        }
         Some(Doing::Polls { .. }) if spins => {
             "RUNNABLE in KafkaConsumer.poll: busy loop without progress".to_owned()
         }
@@ -137,7 +141,9 @@ pub(super) fn of_member(note: &ClientNote, context: &LineContext<'_>) -> String 
             )
         }
         ClientNote::DealsOut { assignor, assignment } => {
-            let parts = assignment.iter().map(|(id, own)| format!("{} {}", member(id), partitions(own)));
+            let parts = assignment.iter().map(|(id, own)| {
+                format!("{} {}", context.news.client_of(id).unwrap_or_else(|| member(id)), partitions(own))
+            });
             let parts: Vec<String> = parts.collect();
             let assignor = assignor.as_deref().unwrap_or("none");
             format!(
@@ -149,6 +155,16 @@ pub(super) fn of_member(note: &ClientNote, context: &LineContext<'_>) -> String 
             format!(
                 "has not been polled for {interval} ms, and LEAVES its group",
                 interval = interval.millis()
+            )
+        }
+        ClientNote::EpochRefused { api, epoch, error } => {
+            format!("its {api} in epoch {epoch} is REFUSED: {error}")
+        }
+        ClientNote::RevokesSlowly { partitions: revoked, takes } => {
+            format!(
+                "enters onPartitionsRevoked for {}, which takes {}",
+                partitions(revoked),
+                super::duration::in_two_units(*takes)
             )
         }
         other => unreachable!("not a note about group membership: {other:?}"),
@@ -222,8 +238,8 @@ fn rebalance_reason(reason: Reason) -> &'static str {
 impl LineContext<'_> {
     /// Returns the printed name of a consumer group member. Appends "(old incarnation)" if the consumer process has
     /// restarted since it joined the group with this member id.
-    fn member(&self, id: &str) -> String {
-        let name = member(id);
+    pub(super) fn member(&self, id: &str) -> String {
+        let name = self.news.client_of(id).unwrap_or_else(|| member(id));
         let incarnation = self.nodes.find(name).map(|node| self.nodes.slot(node).life);
         match self.news.incarnation_of(id).is_some_and(|own| incarnation.is_some_and(|now| own < now)) {
             true => format!("{group_member} (old incarnation)", group_member = name),
@@ -285,8 +301,12 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
             (Zoom::Story, format!("group {group}: deleted because it has no members or offsets"))
         }
         GroupNote::Loaded { generation, members, offsets } => {
+            let coordinator = context.nodes.broker(context.node).map(|broker| broker.groups());
+            let is_consumer =
+                coordinator.is_some_and(|coordinator| coordinator.consumer_group(group).is_some());
+            let counter = if is_consumer { "epoch" } else { "generation" };
             let text = format!(
-                "group {group}: loaded from the log: generation {generation}, {members} members, \
+                "group {group}: loaded from the log: {counter} {generation}, {members} members, \
                  offsets of {offsets} partitions"
             );
             (Zoom::Story, text)
@@ -301,6 +321,10 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
         ),
         GroupNote::Unloaded => {
             (Zoom::Story, format!("group {group}: unloaded because another broker is now its coordinator"))
+        }
+        of_new_coordinator => {
+            let (zoom, text) = super::consumer_group_lines::note(of_new_coordinator, context);
+            (zoom, format!("group {group}: {text}"))
         }
     }
 }
@@ -323,8 +347,9 @@ pub(super) fn offset_commit(commit: &OffsetCommitRequest) -> String {
     format!("for group {group}{sent_by_member}; offsets to commit: {offsets_to_commit}")
 }
 
-pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, era: &Era) -> String {
-    super::message_lines::outcome(None, &answer.partitions, era)
+pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, codes: &ErrorCodes, era: &Era) -> String {
+    let exact = answer.partitions.iter().map(|(of, error)| (*of, error.map(|error| codes.code(*of, error))));
+    super::message_lines::outcome(None, &exact.collect::<Vec<_>>(), era)
 }
 
 pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
@@ -332,8 +357,8 @@ pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
     format!("group {group_id}; {requested_partitions}", group_id = fetch.group)
 }
 
-pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, era: &Era) -> String {
-    refused(answer.error, era, || {
+pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, codes: &ErrorCodes, era: &Era) -> String {
+    refused(answer.error.map(|error| codes.code(ErrorField::TopLevel, error)), era, || {
         super::message_lines::joined(answer.partitions.iter().map(|(partition, committed)| match committed {
             Ok(committed) if committed.offset.0 < 0 => format!("{partition} none"),
             Ok(committed) => {

@@ -106,6 +106,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::FindCoordinator(request) => group_lines::find_coordinator(request),
         Request::JoinGroup(request) => group_lines::join_group(request),
         Request::Heartbeat(request) => group_lines::heartbeat(request),
+        Request::ConsumerGroupHeartbeat(request) => super::consumer_group_lines::heartbeat(request),
         Request::LeaveGroup(request) => group_lines::leave_group(request),
         Request::SyncGroup(request) => group_lines::sync_group(request),
         Request::InitProducerId(request) => transaction_lines::init(request),
@@ -302,11 +303,14 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Some(error) => error.name(era).to_owned(),
             None => format!("the broker still leads {} partitions", shutdown.remaining.len()),
         },
-        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, era),
-        Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, era),
+        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, codes, era),
+        Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, codes, era),
         Response::FindCoordinator(answer) => group_lines::find_coordinator_response(answer, era),
         Response::JoinGroup(answer) => group_lines::join_group_response(answer, era),
         Response::Heartbeat(answer) => group_lines::heartbeat_response(answer, era),
+        Response::ConsumerGroupHeartbeat(answer) => {
+            super::consumer_group_lines::heartbeat_response(answer, era)
+        }
         Response::LeaveGroup(answer) => group_lines::leave_group_response(answer, era),
         Response::SyncGroup(answer) => group_lines::sync_group_response(answer, era),
         Response::InitProducerId(answer) => match answer.producer {

@@ -11,6 +11,7 @@
 pub(crate) mod audit_lines;
 mod client_lines;
 mod columns;
+mod consumer_group_lines;
 pub(crate) mod duration;
 pub mod entry;
 pub mod fact;

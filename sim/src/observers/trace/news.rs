@@ -7,6 +7,9 @@ use kafka::partition_map::PartitionMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// The most member ids whose `client.id` is stored. The story shows any others as they are.
+const MOST_NAMED_MEMBERS: usize = 10_000;
+
 /// A partition's leader, as a controller most recently sent it to a broker. The first element is the leader's broker
 /// id. If the request was LeaderAndIsr, the second element holds the controller that sent the request, and the leader
 /// epoch.
@@ -23,6 +26,8 @@ pub struct News {
     /// Maps each group member id to the incarnation of the consumer process that joined under that id. Each restart of
     /// a process is a new incarnation.
     incarnations: BTreeMap<Arc<str>, u32>,
+    /// The `client.id` of each member of a consumer group, by member id.
+    clients: BTreeMap<Arc<str>, Arc<str>>,
     /// The KRaft partitions that are recovering from an unclean election, each with the elected leader and the offset
     /// of the election in the metadata log.
     unclean: BTreeMap<TopicPartition, (BrokerId, Offset)>,
@@ -105,6 +110,19 @@ impl News {
     /// the incarnation number, which increases with each restart of the process.
     pub fn joined(&mut self, member: &Arc<str>, incarnation: u32) {
         self.incarnations.insert(Arc::clone(member), incarnation);
+    }
+
+    /// Stores the `client.id` of a member of a consumer group, whose member id does not contain it.
+    pub fn named(&mut self, member: &Arc<str>, client: &Arc<str>) {
+        if self.clients.len() == MOST_NAMED_MEMBERS {
+            self.clients.pop_first();
+        }
+        self.clients.insert(Arc::clone(member), Arc::clone(client));
+    }
+
+    /// Returns the `client.id` that [`News::named`] has stored for a member id.
+    pub fn client_of(&self, member: &str) -> Option<&str> {
+        self.clients.get(member).map(|client| &**client)
     }
 
     /// Returns which incarnation of the consumer process joined the group under the member id `member`. Each restart of

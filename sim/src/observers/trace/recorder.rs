@@ -352,6 +352,13 @@ impl Recorder {
         self.report_traffic();
     }
 
+    /// Stores the `client.id` of a member that the coordinator on `node` has just added to a consumer group.
+    fn name_member(&mut self, node: NodeId, (group, member): (&str, &Arc<str>), nodes: &Nodes) {
+        let known =
+            nodes.broker(node).and_then(|broker| broker.groups().consumer_group(group)?.members.get(member));
+        known.into_iter().for_each(|known| self.news.named(member, &known.subscription.client));
+    }
+
     fn push(&mut self, entry: Entry) {
         match self.is_live() {
             true => self.push_live(entry),
@@ -393,8 +400,13 @@ impl Recorder {
                     self.refused.insert(name, format!("{produce_error} at {error_time} ms"));
                 }
             }
-            Fact::Note(Note::Group(_, GroupNote::MemberJoined { member })) => {
-                if let Some(node) = nodes.find(super::group_lines::member(member)) {
+            Fact::Note(Note::Group(
+                group,
+                GroupNote::MemberJoined { member } | GroupNote::MemberReplaced { member, .. },
+            )) => {
+                self.name_member(node, (group, member), nodes);
+                let name = self.news.client_of(member).unwrap_or_else(|| super::group_lines::member(member));
+                if let Some(node) = nodes.find(name) {
                     self.news.joined(member, nodes.slot(node).life);
                 }
             }

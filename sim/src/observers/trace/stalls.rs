@@ -361,6 +361,11 @@ impl WaitContext<'_> {
     /// Describes the leader of a partition of an internal topic if its coordinator has not loaded the partition.
     fn loading_coordinator(&self, partition: TopicPartition) -> Option<String> {
         let (node, broker, _) = self.leader(partition)?;
+        if partition.topic.name() == OFFSETS_TOPIC
+            && broker.groups().inconsistency(partition.partition).is_some()
+        {
+            return Some(format!("{} has failed to load {partition}", self.nodes.name(node)));
+        }
         let has_loaded = match partition.topic.name() {
             OFFSETS_TOPIC => broker.groups().coordinates(partition.partition),
             _ => broker.transactions()?.coordinates(partition.partition),

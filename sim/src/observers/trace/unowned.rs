@@ -6,10 +6,10 @@
 use super::group_lines::member_on;
 use super::layout::few;
 use crate::base::facts::Wait;
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Status};
 use kafka::consumer::member::Member;
-use kafka::consumer::protocol::read_known_assignment;
-use kafka::group::metadata::{Group, GroupState};
+use kafka::group::metadata::GroupState;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,11 +27,11 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     for (name, members) in groups {
         let settled = || members.iter().filter(|(_, member)| member.membership.is_settled());
         let Some(group) = settled().find_map(|(_, member)| stable_group(member, nodes)) else { continue };
-        let assignments =
-            group.members.iter().filter_map(|member| read_known_assignment(&member.assignment).ok());
-        let assigned: BTreeSet<TopicPartition> = assignments.flatten().collect();
-        let has_restarted = settled()
-            .any(|(node, member)| member.membership.instance().is_some() && nodes.slot(*node).life > 1);
+        let assigned: BTreeSet<TopicPartition> =
+            group.members().flat_map(|member| group.partitions_of(member.id)).collect();
+        let has_restarted = settled().any(|(node, member)| {
+            member.membership.instance().is_some() && group.consumer.is_none() && nodes.slot(*node).life > 1
+        });
         let static_member_hint = match has_restarted {
             true => "; a static member that restarts keeps its old assignment (see the rule `static-rejoin`)",
             false => "",
@@ -59,8 +59,10 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
 }
 
 /// Returns the consumer group of `member` as its coordinator stores it, if the group is `Stable`.
-fn stable_group<'a>(member: &Member, nodes: &'a Nodes) -> Option<&'a Group> {
+fn stable_group<'a>(member: &Member, nodes: &'a Nodes) -> Option<GroupView<'a>> {
     let (_, coordinator) = member.membership.coordinator()?;
-    let group = nodes.broker(coordinator)?.groups().group(member.membership.group())?;
-    (group.state == GroupState::Stable).then_some(group)
+    let group = GroupView::of(nodes.broker(coordinator)?.groups(), member.membership.group())?;
+    // A consumer group notices new partitions at its next heartbeat.
+    let is_current = group.consumer.is_none() || group.coordinator.has_compared_topics(group.name());
+    (group.state() == GroupState::Stable && is_current).then_some(group)
 }

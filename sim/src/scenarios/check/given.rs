@@ -26,6 +26,10 @@ use kafka::ids::BrokerId;
 /// The help for an error that a valid file has only after `--set` has changed it.
 pub(super) const CAUSED_BY_SET: &str = "this error occurs with the settings given by `--set`";
 
+/// The settings that Kafka refuses with `group.protocol=consumer`.
+pub(crate) const CLASSIC_ONLY: [&str; 3] =
+    ["session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"];
+
 /// A `--set` argument: the text before the `=` and the text after it.
 pub type Given = (String, String);
 
@@ -99,7 +103,9 @@ pub fn apply(
                 .collect();
             let anywhere = kinds.iter().find(|kind| config::Definition::find(**kind, setting).is_some());
             let asked = anywhere.unwrap_or(&kinds[0]);
-            for kind in here.iter().chain(here.is_empty().then_some(asked)) {
+            // The valid values of these settings depend on others, so they are checked with the whole scenario.
+            let is_dependent = setting.starts_with("group.consumer.") || setting == "group.remote.assignor";
+            for kind in here.iter().filter(|_| !is_dependent).chain(here.is_empty().then_some(asked)) {
                 check(*kind, era, &[(setting.to_owned(), value.clone())])
                     .map_err(|error| problem(names, &target, name, era, &error, target == Target::All))?;
             }
@@ -127,12 +133,28 @@ pub fn apply(
                 of_clients(names, &|_, kind| of_kind(kind), setting, value);
             }
         }
+        if setting == "group.protocol" && value.eq_ignore_ascii_case("consumer") {
+            drop_classic_settings(names, given);
+        }
         if setting == "acks" {
             let path = Path::default().key("steps");
             forget_acks(&mut scenario.steps, names, &path);
         }
     }
     scenario.cluster.check_initial(names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))
+}
+
+/// Removes the file's settings of the classic protocol from the consumers that now have `group.protocol=consumer`.
+fn drop_classic_settings(names: &mut Names, given: &[Given]) {
+    let is_dropped = |setting: &str| {
+        CLASSIC_ONLY.contains(&setting) && given.iter().all(|(name, _)| !name.ends_with(setting))
+    };
+    for settings in names.clients.iter_mut().map(|client| &mut client.spec.settings) {
+        if settings.get("group.protocol").is_some_and(|protocol| protocol.0.eq_ignore_ascii_case("consumer"))
+        {
+            settings.0.retain(|(setting, _)| !is_dropped(setting));
+        }
+    }
 }
 
 /// Returns the index of the first step that changes the machine or application key of `--set NAME` during the run.

@@ -89,6 +89,8 @@ impl Entry for Application {
         "after_exception",
         "attempts",
         "commits_last_record",
+        "revocation_takes",
+        "matches_at_broker",
     ];
     const NEEDS: &str = "this setting requires a consumer that is in a consumer group";
 

@@ -61,6 +61,7 @@ impl ValidScenario {
         }
         notes.extend(self.ambiguous_destinations());
         notes.extend(self.unused_load_buffer(eras));
+        notes.extend(self.unused_group_settings(eras));
         notes.extend(self.unused_throttles(eras));
         let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
         if with_quorum.is_empty() {
@@ -133,6 +134,21 @@ impl ValidScenario {
                  grows as needed"
             )
         })
+    }
+
+    /// Returns a message about each setting of the new group coordinator, if no broker starts as Kafka 4.0 or later.
+    fn unused_group_settings(&self, eras: &[Era]) -> Vec<String> {
+        let (scenario, brokers) = (self.scenario(), &self.names.brokers);
+        let is_old = |era: &Era| {
+            brokers
+                .iter()
+                .all(|broker| !of_node(scenario, era, &broker.name).rules.group_coordinator.is_new())
+        };
+        let is_of_new = |name: &&str| {
+            name.starts_with("group.consumer.") || *name == "group.coordinator.append.linger.ms"
+        };
+        let unused = scenario.cluster.settings.names().filter(is_of_new).filter(|_| eras.iter().all(is_old));
+        unused.map(|name| format!("{name} has no effect until a broker runs Kafka 4.0 or later")).collect()
     }
 
     /// Returns the first broker that has its own value for `setting`, different from the shared value in

@@ -200,10 +200,8 @@ pub fn check(
 
 /// Client settings that enable a protocol which Trial does not implement. Each tuple is (setting name, unsupported
 /// value, name of the unimplemented protocol, supported value).
-const LEFT_OUT: [(&str, &str, &str, &str); 2] = [
-    ("group.protocol", "consumer", "the consumer group protocol of KIP-848", "classic"),
-    ("transaction.two.phase.commit.enable", "true", "two-phase commit (KIP-939)", "false"),
-];
+const LEFT_OUT: [(&str, &str, &str, &str); 1] =
+    [("transaction.two.phase.commit.enable", "true", "two-phase commit (KIP-939)", "false")];
 
 /// Rejects Kafka settings that enable a protocol which Trial does not implement, such as two-phase commit. Ignoring
 /// such a setting would simulate a different protocol and give a misleading result.

@@ -76,7 +76,7 @@ pub struct GroupIs {
     /// The number of members.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub members: Option<usize>,
-    /// The exact generation of the group.
+    /// The exact generation of the group, or the epoch of a consumer group (KIP-848).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<i32>,
     /// The minimum generation of the group.
@@ -90,10 +90,10 @@ pub struct GroupIs {
 pub enum StateWord {
     /// The group has no members.
     Empty,
-    /// The coordinator is waiting for the members to rejoin.
+    /// The coordinator is waiting for the members to rejoin. For a consumer group (KIP-848): `Assigning`.
     PreparingRebalance,
     /// The coordinator is waiting for the group leader's assignment. Older Kafka releases (up to 1.0) call this state
-    /// `AwaitingSync`.
+    /// `AwaitingSync`. For a consumer group: `Reconciling`.
     CompletingRebalance,
     /// Every member has its assignment.
     Stable,

@@ -328,6 +328,28 @@ const CHAPTERS: &[Chapter] = &[
         ],
     },
     Chapter {
+        name: "consumer-protocol",
+        about: "the group coordinator of Kafka 4.0, and groups with group.protocol=consumer (KIP-848)",
+        order: &[
+            "joined-with-nothing",
+            "slow-member",
+            "livelock-three-ways",
+            "stuck-in-listener",
+            "zombie-reads-on",
+            "coordinator-moves-in-rebalance",
+            "commit-crosses-heartbeat",
+            "offset-fetch-crosses-heartbeat",
+            "two-lost-responses",
+            "lost-leave-request",
+            "static-member-returns-too-soon",
+            "pattern-matches-nothing",
+            "there-and-back",
+            "conversion-refused",
+            "slower-since-4-0",
+            "coordinator-never-loads",
+        ],
+    },
+    Chapter {
         name: "transactions",
         about: "atomic writes to several partitions: commits, aborts, markers and fencing",
         order: &[
@@ -505,6 +527,14 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     (
         "Why does our group rebalance all the time?",
         &["groups/slow-record-rebalance-loop", "groups/rebalance-storm", "groups/cooperative-livelock"],
+    ),
+    (
+        "What changes with `group.protocol=consumer`?",
+        &[
+            "consumer-protocol/slow-member",
+            "consumer-protocol/livelock-three-ways",
+            "consumer-protocol/there-and-back",
+        ],
     ),
     (
         "Why were records processed twice, or never?",

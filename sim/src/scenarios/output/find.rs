@@ -421,7 +421,7 @@ mod tests {
     #[test]
     fn kip_and_issue_numbers_must_match_exactly() {
         let all = Story::all();
-        for question in ["KIP-848", "kip 848", "what is KIP-848?", "KAFKA-13149"] {
+        for question in ["KIP-405", "kip 405", "what is KIP-405?", "KAFKA-13149"] {
             let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
             assert!(found.is_empty(), "{question}: {found:?}");
         }

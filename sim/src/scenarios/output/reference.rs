@@ -261,7 +261,10 @@ fn allowed_values(schema: &Value, value: &Value) -> String {
 fn default_of(known: &Definition) -> String {
     let written = |value: DefaultValue| match value {
         DefaultValue::Value("") | DefaultValue::Null => "none".to_owned(),
-        DefaultValue::Value(value) => value.replace(['[', ']', '\''], "").replace(',', ", "),
+        DefaultValue::Value(value) => value
+            .replace(['[', ']', '\''], "")
+            .replace(',', ", ")
+            .replace("org.apache.kafka.coordinator.group.assignor.", ""),
         DefaultValue::Required => "required".to_owned(),
     };
     let mut runs: Vec<(String, String)> = Vec::new();

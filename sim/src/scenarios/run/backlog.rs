@@ -16,8 +16,9 @@ impl<'a> ClusterView<'a> {
 
     /// Returns the partitions of the topics that a group subscribes to or has committed an offset for.
     pub(crate) fn partitions_of(self, group: &Group) -> impl Iterator<Item = TopicPartition> {
+        let subscribed = self.group_view(&group.name).map(|(_, group)| group.subscribed());
         let committed = group.offsets.keys().map(|of| of.topic);
-        let topics: BTreeSet<Topic> = committed.chain(group.subscribed.iter().flatten().copied()).collect();
+        let topics: BTreeSet<Topic> = committed.chain(subscribed.into_iter().flatten()).collect();
         topics.into_iter().flat_map(move |topic| {
             let all = (0..i32::MAX).map(move |partition| TopicPartition { topic, partition });
             all.take_while(move |of| !self.assigned(*of).is_empty())

@@ -8,6 +8,7 @@ use super::observe::ClusterView;
 use super::transforms::Transform;
 use super::watch::Watch;
 use super::{Runner, Stop};
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::groups::{CommittedIs, GroupIs, OwnsIs, ResultsAre, processing};
@@ -202,23 +203,28 @@ impl Watch<'_> {
 impl<'a> ClusterView<'a> {
     /// Returns the node that is the coordinator of a consumer group, and the group's state on that coordinator.
     pub fn group(self, name: &str) -> Option<(NodeId, &'a Group)> {
+        self.group_view(name).map(|(node, group)| (node, group.stored))
+    }
+
+    /// Like [`ClusterView::group`], but with the members of a consumer group.
+    pub(crate) fn group_view(self, name: &str) -> Option<(NodeId, GroupView<'a>)> {
         let nodes = &self.0.nodes;
         nodes.brokers().find_map(|(node, broker)| {
             let groups = broker.groups();
             let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
             let leads = self.leader(partition) == Some(broker.id());
-            Some((node, groups.group(name).filter(|_| leads)?))
+            Some((node, GroupView::of(groups, name).filter(|_| leads)?))
         })
     }
 
     pub(in crate::scenarios) fn is_group(self, is: &GroupIs) -> bool {
-        let Some((_, group)) = self.group(&is.of) else {
+        let Some((_, group)) = self.group_view(&is.of) else {
             return is.members == Some(0) && is.state.is_none() && is.generation.is_none();
         };
-        is.state.is_none_or(|state| state.value() == group.state)
-            && is.members.is_none_or(|members| members == group.members.len())
-            && is.generation.is_none_or(|generation| generation == group.generation)
-            && is.generation_at_least.is_none_or(|least| group.generation >= least)
+        is.state.is_none_or(|state| state.value() == group.state())
+            && is.members.is_none_or(|members| members == group.members().count())
+            && is.generation.is_none_or(|generation| generation == group.generation())
+            && is.generation_at_least.is_none_or(|least| group.generation() >= least)
     }
 
     /// Returns whether a consumer's application has stopped because `poll` threw an exception. A later scenario step
@@ -265,17 +271,17 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(in crate::scenarios) fn group_in_words(self, name: &str, era: &Era) -> Vec<String> {
-        let Some((node, group)) = self.group(name) else {
+        let Some((node, group)) = self.group_view(name) else {
             return vec![format!("no coordinator knows group {name}")];
         };
-        let members: Vec<&str> = group.members.iter().map(|member| &*member.client).collect();
+        let members: Vec<&str> = group.members().map(|member| &**member.client).collect();
         let members = if members.is_empty() { "none".to_owned() } else { members.join(", ") };
         vec![format!(
-            "group {name} on coordinator {coordinator} is in state {state}, generation {generation}, \
+            "group {name} on coordinator {coordinator} is in state {state}, {generation}, \
              members: {members}",
             coordinator = self.0.nodes.name(node),
-            state = group.state.name(era),
-            generation = group.generation
+            state = group.state_name(era),
+            generation = group.generation_in_words()
         )]
     }
 

@@ -12,6 +12,7 @@
 //! Offset commits do not count as changes, because groups commit all the time.
 
 use super::watch::Watch;
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::changes::LooksAt;
 use crate::observers::trace::majority::{QuorumState, is_cut};
@@ -148,18 +149,18 @@ impl Watch<'_> {
         };
         self.world.nodes.brokers().find_map(|(_, broker)| {
             let groups = broker.groups();
-            groups.groups().find_map(|group| {
-                let partition = groups.partition_of(&group.name);
+            GroupView::all(groups).find_map(|group| {
+                let partition = groups.partition_of(group.name());
                 if observed.leader(TopicPartition { topic: groups.topic(), partition }) != Some(broker.id()) {
                     return None;
                 }
-                if !matches!(group.state, GroupState::Empty | GroupState::Stable) {
-                    return Some(format!("group {group} is rebalancing", group = group.name));
+                if !matches!(group.state(), GroupState::Empty | GroupState::Stable) {
+                    return Some(format!("group {group} is rebalancing", group = group.name()));
                 }
-                let gone = group.members.iter().find(|member| !lives(&member.id))?;
+                let gone = group.members().find(|member| !lives(member.id))?;
                 Some(format!(
                     "group {group} still lists {consumer} as a member, but it is down, is paused or lost its member id",
-                    consumer = gone.client, group = group.name
+                    consumer = gone.client, group = group.name()
                 ))
             })
         })

@@ -2,6 +2,7 @@
 //! times, some throw, and a framework decides what is committed.
 
 use super::{Verb, verb};
+use crate::base::nodes::Process;
 use crate::scenarios::check::members::members;
 use crate::scenarios::check::mentions::value;
 use crate::scenarios::names::Names;
@@ -49,6 +50,13 @@ pub struct Application {
     /// as Spring does. Requires commits after the work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits_last_record: Option<bool>,
+    /// How long `onPartitionsRevoked` takes in a rebalance. Requires `group.protocol=consumer`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revocation_takes: Option<Span>,
+    /// Whether a later `subscribe` lets the coordinator match its `pattern` (`SubscriptionPattern`). Requires
+    /// `group.protocol=consumer`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub matches_at_broker: Option<bool>,
 }
 
 /// What an application does after an exception.
@@ -70,6 +78,11 @@ objects!(Application);
 words!(AfterExceptionWord);
 
 impl Application {
+    /// Returns the argument that changes nothing about one consumer's application.
+    pub(crate) fn of(consumer: &str) -> Application {
+        serde_json::from_value(serde_json::json!({ "by": consumer })).expect("every other key is optional")
+    }
+
     fn apply_to(&self, behaviour: &mut ApplicationBehaviour) {
         behaviour.longest_processing =
             self.processing_up_to.map(|span| span.0).or(behaviour.longest_processing);
@@ -88,6 +101,8 @@ impl Application {
         behaviour.attempts =
             self.attempts.or(Some(behaviour.attempts).filter(|it| *it > 0)).unwrap_or(ATTEMPTS);
         behaviour.commits_last_record = self.commits_last_record.unwrap_or(behaviour.commits_last_record);
+        behaviour.revocation_time = self.revocation_takes.map_or(behaviour.revocation_time, |span| span.0);
+        behaviour.matches_at_broker = self.matches_at_broker.unwrap_or(behaviour.matches_at_broker);
     }
 
     fn changes(&self) -> Vec<String> {
@@ -116,6 +131,13 @@ impl Application {
             self.after_exception.map(|word| after(word).to_owned()),
             self.attempts.map(|attempts| format!("gives up after {attempts} attempts")),
             self.commits_last_record.map(|is_last| commits(is_last).to_owned()),
+            self.revocation_takes.map(|span| format!("takes {span} to revoke partitions")),
+            self.matches_at_broker.map(|is_remote| {
+                format!(
+                    "lets {} match its pattern",
+                    if is_remote { "the coordinator" } else { "the consumer" }
+                )
+            }),
         ];
         changes.into_iter().flatten().collect()
     }
@@ -185,6 +207,15 @@ impl Verb<Application> for verb::Application {
             new_behaviour = application.changes().join(", ")
         ));
         for node in nodes {
+            let is_classic = matches!(&*run.world.nodes.slot(node).process, Process::Consumer(it) if !it.config().group.has_consumer_protocol);
+            if is_classic
+                && (application.revocation_takes.is_some() || application.matches_at_broker.is_some())
+            {
+                let problem =
+                    Problem::new(format!("{} uses the classic group protocol", run.world.nodes.name(node)));
+                let help = "`revocation_takes` and `matches_at_broker` require `group.protocol=consumer`";
+                return Err(Stop::Bad((at.argument.clone(), problem.help(help))));
+            }
             // No process has the life 0, so this value is used for nothing else.
             let seed = run.world.kernel.scheduler.entropy.of_node(node, 0, Purpose::Identifier, 0);
             let mut behaviour = run.applications.behaviour(node);
@@ -199,7 +230,12 @@ impl Verb<Application> for verb::Application {
 
     fn needs(application: &Application, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
         let nodes = application.by.0.iter().filter_map(|name| run.world.nodes.find(name));
-        // `after_exception` also acts on an exception of `poll`, which needs no record.
-        Some(if application.after_exception.is_some() { Needs::Time } else { Needs::Input(nodes.collect()) })
+        // These keys also act in a rebalance, which needs no record.
+        let Application { after_exception, revocation_takes, matches_at_broker, .. } = application;
+        Some(if after_exception.is_some() || revocation_takes.is_some() || matches_at_broker.is_some() {
+            Needs::Time
+        } else {
+            Needs::Input(nodes.collect())
+        })
     }
 }

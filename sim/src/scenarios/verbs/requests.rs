@@ -3,6 +3,7 @@
 
 use super::{Verb, verb};
 use crate::base::facts::Side;
+use crate::base::groups::GroupView;
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name, is_external_name};
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::condition::transactional_id;
@@ -291,9 +292,10 @@ impl Victim {
         };
         let mut all = Vec::new();
         for (_, broker) in run.world.nodes.brokers() {
-            for group in broker.groups().groups().filter(|group| is_named(&group.name)) {
-                all.extend(group.members.iter().filter(|member| is_client(&member.client)).map(|member| {
-                    let identity = Identity::Member { group: group.name.clone(), member: member.id.clone() };
+            for group in GroupView::all(broker.groups()).filter(|group| is_named(group.name())) {
+                all.extend(group.members().filter(|member| is_client(member.client)).map(|member| {
+                    let identity =
+                        Identity::Member { group: group.name().clone(), member: member.id.clone() };
                     (identity, member.client.to_string())
                 }));
             }

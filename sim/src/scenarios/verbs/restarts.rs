@@ -273,9 +273,9 @@ fn has_caught_up(node: NodeId, committed: Offset, run: &Runner<'_>) -> bool {
     let (nodes, observed) = (&run.world.nodes, run.observed());
     if run.ready.names.client(nodes.name(node)).is_some() {
         return nodes.member(node).is_some_and(|member| {
-            let group = observed.group(member.membership.group());
+            let group = observed.group_view(member.membership.group());
             member.membership.is_settled()
-                && group.is_some_and(|(_, group)| group.state == GroupState::Stable)
+                && group.is_some_and(|(_, group)| group.state() == GroupState::Stable)
         });
     }
     let has_metadata = nodes.quorum_controller(node).is_none_or(|(controller, _)| {

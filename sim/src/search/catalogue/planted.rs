@@ -1,21 +1,29 @@
 //! Bugs that are deliberately added to the simulated Kafka ("planted"), to test that Trial's correctness checks detect
 //! them. No real Kafka release has these bugs.
 //!
-//! A bug is turned on by setting the simulator switch `planted` or `planted-in-quorum` to the bug's name. Each bug
-//! belongs to a category, such as replication. Trials look for the bug in the newest Kafka release that is tested for
-//! that category. The bug counts as found when a run has a failure that the same run without the bug does not have.
+//! A bug is turned on by setting the simulator switch `planted`, `planted-in-quorum` or `planted-in-groups` to the
+//! bug's name. Each bug belongs to a category, such as replication. Trials look for the bug in the newest Kafka release
+//! that is tested for that category. The bug counts as found when a run has a failure that the same run without the bug
+//! does not have.
 
 use super::category::BugCategory;
 use super::work::{Place, question};
 use crate::search::explore::line::Line;
+use crate::search::explore::profile::Profile;
 use crate::search::explore::trial::Question;
 use kafka::era::Release;
 use kafka::rules::{RuleValue, Rules};
 
 /// The names of the simulator switches that deliberately add a bug to the simulated Kafka. Each name is paired with the
 /// bug category, such as replication, whose trials should detect the added bugs.
-const RULES: [(&str, BugCategory); 2] =
-    [("planted", BugCategory::Replication), ("planted-in-quorum", BugCategory::Quorum)];
+const RULES: [(&str, BugCategory); 3] = [
+    ("planted", BugCategory::Replication),
+    ("planted-in-quorum", BugCategory::Quorum),
+    (IN_GROUPS, BugCategory::Quorum),
+];
+
+/// The bugs of the new group coordinator need the releases of the category `Quorum`, but the profile `groups`.
+const IN_GROUPS: &str = "planted-in-groups";
 
 /// A bug that is deliberately added to the simulated Kafka to test the checkers.
 #[derive(Copy, Clone, Debug)]
@@ -58,7 +66,8 @@ pub fn category_of(mutation: &str) -> BugCategory {
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
     let Planted { rule, wing: category, .. } = all().find(|planted| planted.value.name == mutation)?;
     let place = Place::of(category, trial);
-    let sound = question(release, category.fault_profiles()[place.profile]);
+    let profile = if rule == IN_GROUPS { Profile::Groups } else { category.fault_profiles()[place.profile] };
+    let sound = question(release, profile);
     let mut era = sound.era.clone();
     era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
     let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };

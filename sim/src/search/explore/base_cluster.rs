@@ -9,6 +9,7 @@
 //! 4. The scenario generator's summary of the cluster ([`Shape`]) is recomputed from the resulting cluster. If clients
 //!    have long timeouts, the end of the scenario is extended so that those timeouts can expire.
 
+use super::consumer_protocol;
 use super::draw::{Draws, Purpose};
 use super::profile::Profile;
 use super::settings::{CONSUMER, Shape, broker, millis};
@@ -63,8 +64,9 @@ const SAMPLED_PLANS: u64 = 32;
 
 /// Randomly generated client settings are removed when they conflict with the user's settings. The consumer settings in
 /// this list are always kept, because they define what the consumer does in the scenario.
-const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
+const CONSUMER_ROLE_SETTINGS: [&str; 6] = [
     "group.id",
+    "group.protocol",
     "group.instance.id",
     "auto.offset.reset",
     "enable.auto.commit",
@@ -335,7 +337,8 @@ impl BaseCluster {
     }
 
     fn try_build(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
-        let (generated, mut shape) = settings::cluster(draws, era, profile);
+        let (mut generated, mut shape) = settings::cluster(draws, era, profile);
+        consumer_protocol::yield_to_given(&self.set, &mut generated, &mut shape);
         let mut built = match &self.cluster {
             Some(own) => own.with(generated, &mut shape, draws, era, profile),
             None => generated,

@@ -9,6 +9,7 @@
 //! Two things are not generated: members of different releases, and applications that commit before processing. Such
 //! applications would lose records when they are killed.
 
+use super::consumer_protocol;
 use super::draw::{Draws, Purpose};
 use super::faults::FaultBuilder;
 use super::profile::FaultKind;
@@ -123,6 +124,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         cluster.clients.add(name.clone(), spec).expect("member names are unique");
         shape.members.push((name, wants));
     }
+    consumer_protocol::mix_in(draws, era, session, cluster, shape);
 }
 
 fn topics(shape: &Shape) -> Many<String> {
@@ -165,10 +167,12 @@ impl FaultBuilder<'_> {
                 // The consumer group member temporarily either unsubscribes from all its topics, or subscribes to only
                 // one of them.
                 match wants.0.len() > 1 && draw.one_in(7, 2) {
-                    true => {
-                        let (by, to) = (by.clone(), Some(Many(vec![draw.of(8, &wants.0)])));
-                        self.now(Step::Subscribe(Subscribe { by, to, pattern: None }));
-                    }
+                    true => self.now(consumer_protocol::subscribe_to_one(
+                        draw,
+                        self.shape,
+                        &name,
+                        draw.of(8, &wants.0),
+                    )),
                     false => self.now(Step::Unsubscribe(by.clone())),
                 }
                 let back = self.lasts(5);
@@ -200,13 +204,16 @@ impl FaultBuilder<'_> {
         }
     }
 
-    /// Returns a step that delays or drops the member's next JoinGroup or SyncGroup request, or its response. The delay
-    /// may exceed the session timeout.
+    /// Returns a step that delays or drops the member's next JoinGroup, SyncGroup or ConsumerGroupHeartbeat request, or
+    /// its response. The delay may exceed the session timeout.
     fn delay_or_drop_group_request(&self, member: String) -> Step {
         let draw = self.draw;
-        let api = draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]);
+        let (api, is_response) = match self.shape.uses_consumer_protocol(&member) {
+            true => ("ConsumerGroupHeartbeat", !draw.one_in(12, 3)),
+            false => (draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]), draw.one_in(12, 3)),
+        };
         let from = Some(Role::Node(member));
-        let next = Messages { count: Some(1), ..self.messages(Some(api), from, None, draw.one_in(12, 3)) };
+        let next = Messages { count: Some(1), ..self.messages(Some(api), from, None, is_response) };
         if draw.one_in(13, 2) {
             return Step::Drop(next);
         }

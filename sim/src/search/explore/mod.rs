@@ -18,6 +18,7 @@ pub mod base_cluster;
 pub mod budget;
 pub mod bursts;
 mod clients;
+mod consumer_protocol;
 mod controllers;
 pub mod coverage;
 pub mod draw;

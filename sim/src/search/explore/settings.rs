@@ -29,6 +29,8 @@ pub struct Shape {
     pub second_consumer: bool,
     /// The members of the consumer group, each with its subscribed topics. Empty in most generated scenarios.
     pub members: Vec<(String, Many<String>)>,
+    /// The members with `group.protocol=consumer`.
+    pub with_consumer_protocol: Vec<String>,
     /// The names of the cluster's transactional producers. Most generated scenarios have none.
     pub transactional: Vec<String>,
     /// Whether some records have keys, so that the producer chooses their partition.
@@ -44,6 +46,11 @@ pub struct Shape {
 }
 
 impl Shape {
+    /// Returns whether a member has `group.protocol=consumer`.
+    pub fn uses_consumer_protocol(&self, member: &str) -> bool {
+        self.with_consumer_protocol.iter().any(|name| name == member)
+    }
+
     /// The names of all brokers.
     pub fn broker_names(&self) -> Vec<String> {
         (0..self.brokers).map(broker).collect()
@@ -190,6 +197,7 @@ fn broker_settings(draw: Draw, brokers: u32) -> (Table<Setting>, Shape) {
             producers,
             second_consumer,
             members: Vec::new(),
+            with_consumer_protocol: Vec::new(),
             transactional: Vec::new(),
             has_keys: false,
             session,

@@ -3,8 +3,8 @@
 
 use crate::search::explore::draw::Draw;
 use kafka::messages::ApiKey::{
-    AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Fetch, Heartbeat, JoinGroup, OffsetCommit, Produce,
-    SyncGroup, TxnOffsetCommit,
+    AddOffsetsToTxn, AddPartitionsToTxn, ConsumerGroupHeartbeat, EndTxn, Fetch, Heartbeat, JoinGroup,
+    OffsetCommit, Produce, SyncGroup, TxnOffsetCommit,
 };
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request};
@@ -25,11 +25,24 @@ impl Usage {
         self.has_weak_acks |= matches!(request, Request::Produce(produce) if produce.acks != Acks::All);
     }
 
+    fn has_members(&self) -> bool {
+        self.apis.contains(&JoinGroup) || self.apis.contains(&ConsumerGroupHeartbeat)
+    }
+
+    /// Returns the API that the clients use in place of `api`: that of the consumer protocol for Heartbeat.
+    pub fn counterpart(&self, api: ApiKey) -> ApiKey {
+        if api == Heartbeat && self.apis.contains(&ConsumerGroupHeartbeat) {
+            ConsumerGroupHeartbeat
+        } else {
+            api
+        }
+    }
+
     /// Returns whether a fault that waits for `api` is likely to find a request.
     fn expects(&self, api: ApiKey) -> bool {
         match api {
             // By default, a consumer first commits after 5 s.
-            OffsetCommit if self.apis.contains(&JoinGroup) && !self.apis.contains(&TxnOffsetCommit) => true,
+            OffsetCommit if self.has_members() && !self.apis.contains(&TxnOffsetCommit) => true,
             _ => self.apis.contains(&api),
         }
     }
@@ -89,6 +102,7 @@ const WEIGHTS: &[(Kind, u32)] = &[
     (Kind::Kill(Now), 2),
     (Kind::KillInRebalance(After(JoinGroup)), 1),
     (Kind::KillInRebalance(After(SyncGroup)), 1),
+    (Kind::KillInRebalance(After(ConsumerGroupHeartbeat)), 2),
     (Kind::Stop(After(Fetch)), 4),
     (Kind::Stop(Before(Produce)), 4),
     (Kind::Pause(After(Fetch)), 4),
@@ -100,6 +114,7 @@ const WEIGHTS: &[(Kind, u32)] = &[
     (Kind::Evict(Before(OffsetCommit)), 3),
     (Kind::Evict(Before(TxnOffsetCommit)), 5),
     (Kind::Evict(Before(Heartbeat)), 2),
+    (Kind::Evict(Before(ConsumerGroupHeartbeat)), 2),
     (Kind::Fence(Before(Produce)), 2),
     (Kind::Fence(Before(EndTxn)), 2),
     (Kind::TimeOut(After(Produce)), 3),
@@ -139,7 +154,7 @@ impl Kind {
                 has_instances && occurs(at)
             }
             Kind::Add => has_instances,
-            Kind::Evict(at) => occurs(at) && usage.expects(JoinGroup),
+            Kind::Evict(at) => occurs(at) && usage.has_members(),
             Kind::Fence(at) | Kind::TimeOut(at) => occurs(at) && usage.expects(EndTxn),
             // Only a request with `acks=all` depends on the followers.
             Kind::Refuse(Produce, TOO_FEW_REPLICAS) | Kind::FailAfter(Produce, _) if usage.has_weak_acks => {

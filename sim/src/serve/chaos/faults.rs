@@ -222,10 +222,10 @@ impl Faults {
         let is_for_application = draw.in_ten(9, self.for_application);
         let aimed =
             is_for_application.then(|| application::steps(draw, &name, usage, self.instances)).flatten();
-        aimed.or_else(|| (self.for_application < 10).then(|| self.of_cluster(draw, &name)))
+        aimed.or_else(|| (self.for_application < 10).then(|| self.of_cluster(draw, &name, usage)))
     }
 
-    fn of_cluster(&self, draw: Draw, name: &str) -> Vec<Value> {
+    fn of_cluster(&self, draw: Draw, name: &str, usage: &Usage) -> Vec<Value> {
         let kind = draw.weighed(1, &self.kinds);
         let index = draw.up_to(2, self.brokers.len() as u64 - 1) as usize;
         let broker = &self.brokers[index];
@@ -282,10 +282,12 @@ impl Faults {
                 let count = draw.between(3, 1, 3);
                 rule(
                     "drop",
-                    json!({ "api": api.name(), "from": "clients", "response": true, "count": count }),
+                    json!({ "api": usage.counterpart(api).name(), "from": "clients", "response": true, "count": count }),
                 )
             }
-            Kind::HoldHeartbeats => rule("hold", json!({ "api": "Heartbeat", "from": "clients" })),
+            Kind::HoldHeartbeats => {
+                rule("hold", json!({ "api": usage.counterpart(ApiKey::Heartbeat).name(), "from": "clients" }))
+            }
             Kind::MoveController => vec![json!({ "delete_znode": "/controller" }), wait.clone()],
             Kind::KillController => {
                 vec![json!({ "kill": controller() }), wait.clone(), json!({ "restart": controller() })]

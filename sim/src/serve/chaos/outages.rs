@@ -1,5 +1,5 @@
-//! The random faults that outlast the clients' default timeouts. They are used only in virtual time, where waiting costs
-//! almost nothing.
+//! The random faults that outlast the clients' default timeouts. They are used only in virtual time, where waiting
+//! costs almost nothing.
 
 use crate::search::explore::draw::Draw;
 use kafka::time::Micros;
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn no_outage_is_longer_than_the_limit() {
-        let spans = |seconds: u64| -> BTreeSet<String> {
+        let spans = |seconds: i64| -> BTreeSet<String> {
             let (draws, longest) = (Draws::new(1), Micros::from_millis(seconds * 1000));
             let outage = |number| steps(draws.about(Purpose::Fault, number), longest, &["b".into()], 2);
             (0..300).filter_map(outage).map(|steps| steps[1]["run_for"].as_str().unwrap().into()).collect()

@@ -1,13 +1,19 @@
 //! Keeps the group members of real clients alive during a `skip` step. Their own heartbeats follow the wall clock, so
 //! the session sends heartbeats for them, on separate connections of the same client.
+//!
+//! A heartbeat of the consumer protocol can change a member's epoch and assignment, which its client would not learn.
+//! So the coordinator only renews the session of such a member.
 
+use crate::base::nodes::Status;
 use crate::engine::kernel::ExternalEvent;
 use crate::simulation::World;
+use kafka::command::NodeCommand;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::heartbeat::HeartbeatRequest;
 use kafka::messages::{ApiKey, Request};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The time between two heartbeats of a member. It is below any usual `session.timeout.ms`.
 const INTERVAL: Micros = Micros(1_000_000);
@@ -29,7 +35,23 @@ pub(super) struct Heartbeats {
 struct Members {
     /// The client's node and the coordinator's node.
     ends: (NodeId, NodeId),
-    heartbeats: Vec<HeartbeatRequest>,
+    heartbeats: Vec<Beat>,
+}
+
+/// The heartbeat that keeps one member alive.
+enum Beat {
+    Classic(HeartbeatRequest),
+    /// A member of a consumer group, by its group id and member id.
+    Consumer(Arc<str>, Arc<str>),
+}
+
+impl Beat {
+    fn member(&self) -> (&str, &str) {
+        match self {
+            Beat::Classic(heartbeat) => (&heartbeat.group, &heartbeat.member),
+            Beat::Consumer(group, member) => (group, member),
+        }
+    }
 }
 
 struct Skip {
@@ -43,13 +65,14 @@ impl Heartbeats {
     /// Remembers the heartbeat of the member that has sent a request. A new member sends SyncGroup first.
     pub fn on_request(&mut self, connection: ConnectionId, ends: (NodeId, NodeId), request: &Request) {
         let heartbeat = match request {
-            Request::Heartbeat(heartbeat) => heartbeat.clone(),
-            Request::SyncGroup(sync) => HeartbeatRequest {
+            Request::Heartbeat(heartbeat) => Beat::Classic(heartbeat.clone()),
+            Request::ConsumerGroupHeartbeat(it) => Beat::Consumer(it.group.clone(), it.member.clone()),
+            Request::SyncGroup(sync) => Beat::Classic(HeartbeatRequest {
                 group: sync.group.clone(),
                 generation: sync.generation,
                 member: sync.member.clone(),
                 instance: sync.instance.clone(),
-            },
+            }),
             _ => return,
         };
         let known = &mut self
@@ -57,7 +80,7 @@ impl Heartbeats {
             .entry(connection)
             .or_insert(Members { ends, heartbeats: Vec::new() })
             .heartbeats;
-        known.retain(|old| (&old.group, &old.member) != (&heartbeat.group, &heartbeat.member));
+        known.retain(|old| old.member() != heartbeat.member());
         known.insert(0, heartbeat);
         known.truncate(MOST_PER_CONNECTION);
     }
@@ -92,15 +115,33 @@ impl Heartbeats {
             if skip.expire.iter().any(|node| node == client || Some(*node) == world.nodes.all_clients) {
                 continue;
             }
+            let is_reachable = world.nodes.slot(*broker).status == Status::Up
+                && !world.kernel.network.links.is_cut(*client, *broker);
+            let mut classic = Vec::new();
+            for beat in heartbeats {
+                match beat {
+                    Beat::Classic(heartbeat) => classic.push(heartbeat),
+                    Beat::Consumer(group, member) if is_reachable => {
+                        world.submit(
+                            *broker,
+                            NodeCommand::RenewSession { group: group.clone(), member: member.clone() },
+                        );
+                    }
+                    Beat::Consumer(..) => {}
+                }
+            }
+            if classic.is_empty() {
+                continue;
+            }
             let open = self.substitutes.get(connection).filter(|known| self.unanswered.contains_key(known));
             let substitute = open.copied().unwrap_or_else(|| world.connect_external(*client, *broker));
             self.substitutes.insert(*connection, substitute);
             let unanswered = self.unanswered.entry(substitute).or_default();
             if *unanswered == 0 {
-                *unanswered = heartbeats.len();
+                *unanswered = classic.len();
                 let version =
                     ApiKey::Heartbeat.newest_version(world.nodes.slot(*broker).era.release).unwrap_or(0);
-                for heartbeat in heartbeats {
+                for heartbeat in classic {
                     world.send_external(substitute, version, heartbeat.clone().into());
                 }
             }

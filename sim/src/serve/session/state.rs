@@ -1,10 +1,10 @@
 //! The state of a session's cluster as JSON, for `GET /state`.
 
+use crate::base::groups::GroupView;
 use crate::base::nodes::Status;
 use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::broker::replica::view::ReplicaView;
-use kafka::group::metadata::Group;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -76,13 +76,14 @@ fn partition(world: &World, of: TopicPartition) -> Value {
 fn groups(world: &World) -> BTreeMap<&str, Value> {
     let names =
         world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups()).map(|known| &*known.name);
-    let current = names.filter_map(|name| ClusterView(world).group(name));
-    current.map(|(coordinator, own)| (&*own.name, group(world, coordinator, own))).collect()
+    let current = names.filter_map(|name| ClusterView(world).group_view(name));
+    current.map(|(coordinator, own)| (&**own.name(), group(world, coordinator, own))).collect()
 }
 
-fn group(world: &World, coordinator: NodeId, group: &Group) -> Value {
-    let members = group.members.iter().map(|member| {
-        json!({ "id": &*member.id, "client_id": &*member.client, "instance_id": member.instance.as_deref() })
+fn group(world: &World, coordinator: NodeId, known: GroupView<'_>) -> Value {
+    let group = known.stored;
+    let members = known.members().map(|member| {
+        json!({ "id": &**member.id, "client_id": &**member.client, "instance_id": member.instance.map(|id| &**id) })
     });
     let view = ClusterView(world);
     let lag = |of: TopicPartition| view.lag(group, of);
@@ -94,9 +95,10 @@ fn group(world: &World, coordinator: NodeId, group: &Group) -> Value {
     });
     json!({
         "coordinator": ClusterView(world).broker_id(coordinator).map(|broker| broker.0),
-        "state": group.state.name(&world.nodes.slot(coordinator).era),
-        "generation": group.generation,
-        "protocol_type": group.protocol_type.as_deref(),
+        "state": known.state_name(&world.nodes.slot(coordinator).era),
+        "type": if known.consumer.is_some() { "consumer" } else { "classic" },
+        "generation": known.generation(),
+        "protocol_type": known.consumer.map_or(group.protocol_type.as_deref(), |_| Some("consumer")),
         "members": members.collect::<Vec<_>>(),
         "offsets": offsets.collect::<Vec<_>>(),
         "lag": group.offsets.keys().try_fold(0i64, |sum, of| Some(sum.saturating_add(lag(*of)?))),

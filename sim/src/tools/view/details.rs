@@ -89,6 +89,7 @@ impl ViewModel<'_> {
                     "coordinator": coordinator.0,
                     "state": group.state,
                     "generation": group.generation,
+                    "type": if group.is_consumer_group { "consumer" } else { "classic" },
                     "members": Value::from_iter(members),
                 })
             });

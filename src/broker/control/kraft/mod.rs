@@ -57,6 +57,7 @@ use std::sync::Arc;
 
 /// The name of the feature flag that enables a producer epoch bump for every transaction (KIP-890).
 const TRANSACTION_VERSION: &str = "transaction.version";
+const GROUP_VERSION: &str = "group.version";
 
 /// How long a broker keeps trying to forward an admin request.
 const FORWARDING_TIMEOUT: Micros = Micros::from_millis(60_000);
@@ -637,6 +638,11 @@ impl KRaftControl {
             self.publish(false, data, env);
         }
         if has_read {
+            data.groups.metadata_offset = self.read_to;
+            data.groups.set_cluster(
+                self.image.features.get(GROUP_VERSION).copied().unwrap_or(0),
+                self.image.group_settings(),
+            );
             data.transaction_version = self.image.features.get(TRANSACTION_VERSION).copied().unwrap_or(0);
         }
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {

@@ -87,6 +87,10 @@ pub(super) fn offset_fetch(hash: &mut RunningHash, fetch: &OffsetFetchRequest) {
     let flags = u8::from(fetch.partitions.is_some()) | u8::from(fetch.require_stable) << 1;
     api_header(hash, ApiKey::OffsetFetch, flags, fetch.partitions.as_ref().map_or(0, Vec::len));
     text(hash, &fetch.group);
+    if let Some(member) = &fetch.member {
+        text(hash, &member.id);
+        hash.put(member.epoch as u64);
+    }
     fetch.partitions.iter().flatten().for_each(|partition| topic_partition(hash, *partition));
 }
 
@@ -264,7 +268,7 @@ mod tests {
         );
         vary!(
             all,
-            OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false },
+            OffsetFetchRequest { member: None, group: "g".into(), partitions: None, require_stable: false },
             |it| it.group = x(),
             |it| it.partitions = Some(Vec::new()),
             |it| it.partitions = Some(vec![p(0)]),

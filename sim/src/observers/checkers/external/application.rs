@@ -15,6 +15,7 @@ use kafka::command::SendId;
 use kafka::consumer::protocol;
 use kafka::coordinator::is_internal;
 use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::join_group::JoinGroupRequest;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -152,6 +153,14 @@ impl Application {
         let topics = self.subscriptions.entry(Arc::clone(&join.group)).or_default();
         if let ("consumer", Some((_, subscription))) = (&*join.protocol_type, join.protocols.first()) {
             topics.extend(protocol::read_topics(subscription, Topic::existing).unwrap_or_default());
+        }
+    }
+
+    /// Stores the topics that a member of a consumer group names.
+    pub fn on_heartbeat(&mut self, heartbeat: &ConsumerGroupHeartbeatRequest) {
+        if let Some(names) = &heartbeat.topics {
+            let topics = self.subscriptions.entry(Arc::clone(&heartbeat.group)).or_default();
+            topics.extend(names.iter().filter_map(|name| Topic::existing(name)));
         }
     }
 

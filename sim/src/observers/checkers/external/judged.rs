@@ -27,6 +27,7 @@ const INSIDE_CLIENTS: &[&str] = &[
     "exactly-one-result",
     "fetch-progress",
     "group-converges",
+    "lost-heartbeat",
     "no-silent-gap",
     "one-member-per-instance",
     "reset-for-cause",
@@ -148,6 +149,10 @@ impl Checks {
                 (any_replica(|seen| seen.start > Offset::ZERO), "no log start offset has advanced")
             }
             "restart-keeps" => (any_replica(|seen| seen.life > 1), "no broker with a replica has restarted"),
+            "complete-target" | "group-epoch-monotone" | "needed-revocation" => {
+                (self.groups.has_seen_consumer_group, "no client has used the consumer protocol (KIP-848)")
+            }
+            "committed-group-state" => (self.groups.all().next().is_some(), "no coordinator has had a group"),
             "coordinator-loads" => {
                 (self.groups.has_moved_offsets, "no group with committed offsets has changed its coordinator")
             }

@@ -169,6 +169,11 @@ impl Checks {
                 self.external.application.on_join(join);
                 None
             }
+            Request::ConsumerGroupHeartbeat(heartbeat) => {
+                self.external.application.on_heartbeat(heartbeat);
+                self.external.fetches.on_group_request(exchange.node, &heartbeat.group);
+                None
+            }
             Request::SyncGroup(sync) => {
                 self.external.fetches.on_group_request(exchange.node, &sync.group);
                 None

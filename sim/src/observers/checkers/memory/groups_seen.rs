@@ -5,10 +5,13 @@
 //! that partition changes, and when a coordinator has loaded it.
 
 use super::committed_log::CommittedLog;
+use super::consumer_groups_seen::{self, ConsumerGroupSeen};
 use super::history::History;
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Process, Status};
+use crate::observers::checkers::Context;
+use crate::observers::checkers::properties::{committed_group_state, coordinator_loads};
 use kafka::consumer::member::Member;
-use kafka::consumer::protocol;
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::group::partition_for;
@@ -23,7 +26,7 @@ use std::sync::Arc;
 pub(in crate::observers::checkers) struct GroupSeen {
     /// The time at which the group was first observed.
     pub first: Time,
-    /// The group's generation.
+    /// The group's generation, or the epoch of a consumer group.
     pub generation: i32,
     /// The time at which the checkers first observed the consumer group's current generation.
     pub since: Time,
@@ -48,6 +51,8 @@ pub(in crate::observers::checkers) struct GroupSeen {
     /// offsets that have changed since. A version consists of the coordinator's identity and its count of offset
     /// changes.
     stored_version: Option<(Coordinator, u64)>,
+    /// The members of a consumer group (KIP-848).
+    consumer: Option<ConsumerGroupSeen>,
 }
 
 /// The member that a partition is assigned to.
@@ -108,25 +113,33 @@ impl GroupSeen {
             assignment_version: None,
             committed_version: None,
             stored_version: None,
+            consumer: None,
         }
     }
 
     /// Updates the observed state of a group from its coordinator. Returns the partitions whose committed offset may
     /// have changed.
-    fn observe(&mut self, group: &Group, by: Coordinator, log_end: Offset, at: Time) -> Vec<TopicPartition> {
-        let assignment_version = (by, group.generation, group.state, group.state_since, group.changes.shares);
-        if self.generation != group.generation {
+    fn observe(
+        &mut self,
+        view: GroupView<'_>,
+        by: Coordinator,
+        log_end: Offset,
+        at: Time,
+    ) -> Vec<TopicPartition> {
+        let (group, generation) = (view.stored, view.generation());
+        let assignment_version = (by, generation, group.state, group.state_since, group.changes.shares);
+        if self.generation != generation {
             self.assignment_version = None;
-            (self.generation, self.since) = (group.generation, at);
+            (self.generation, self.since) = (generation, at);
             (self.owners, self.owners_from) = (BTreeMap::new(), Offset(i64::MAX));
         }
-        if group.state == GroupState::Stable
+        if (view.consumer.is_some() || group.state == GroupState::Stable)
             && self.assignment_version.replace(assignment_version) != Some(assignment_version)
         {
             let mut owners = BTreeMap::<_, Vec<_>>::new();
-            for member in group.members.iter().filter(|_| group.is_of_consumers()) {
-                let owner = Owner::of(member.instance.as_ref(), &member.client);
-                for partition in protocol::read_known_assignment(&member.assignment).unwrap_or_default() {
+            for member in view.members() {
+                let owner = Owner::of(member.instance, member.client);
+                for partition in view.partitions_of(member.id) {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
@@ -137,7 +150,8 @@ impl GroupSeen {
                 // Store the log end offset of the group's `__consumer_offsets` partition: offset commits from there on
                 // were made under the new partition assignment. None of them can belong to the previous generation,
                 // because the coordinator rejects commits while it waits for the new assignment.
-                (self.owners, self.owners_from) = (owners, log_end);
+                // The change to a consumer group may be in the open batch, after commits under the former assignment.
+                (self.owners, self.owners_from) = (owners, log_end + i64::from(view.consumer.is_some()));
             }
         }
         let changed = changed(group, by, &mut self.committed_version);
@@ -183,7 +197,7 @@ fn changed(group: &Group, by: Coordinator, last: &mut Option<(Coordinator, u64)>
 
 /// The identity of a group coordinator: its leader epoch for the `__consumer_offsets` partition, its node, and the
 /// incarnation of its process.
-type Coordinator = (LeaderEpoch, NodeId, u32);
+pub(super) type Coordinator = (LeaderEpoch, NodeId, u32);
 
 /// The observed state of all consumer groups.
 #[derive(Clone, Default, Debug)]
@@ -197,10 +211,13 @@ pub(in crate::observers::checkers) struct GroupsSeen {
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
     /// Whether a new coordinator has taken over a group with committed offsets.
     pub has_moved_offsets: bool,
+    /// Whether any consumer group (KIP-848) has had a member.
+    pub has_seen_consumer_group: bool,
 }
 
 /// Returns a broker's group coordinator and that coordinator's identity (leader epoch, node and process incarnation).
-/// Returns `None` unless the coordinator has loaded the given partition of `__consumer_offsets`.
+/// Returns `None` unless the coordinator has loaded the given partition of `__consumer_offsets`, and all that it has
+/// loaded is committed.
 fn coordinator(
     nodes: &Nodes,
     node: NodeId,
@@ -208,7 +225,7 @@ fn coordinator(
 ) -> Option<(&GroupCoordinator, Coordinator)> {
     let broker = nodes.broker(node)?;
     let groups = broker.groups();
-    if groups.topic() != partition.topic || !groups.coordinates(partition.partition) {
+    if groups.topic() != partition.topic || !groups.has_committed_its_load(partition.partition) {
         return None;
     }
     let epoch = broker.replica(partition)?.leader_epoch;
@@ -248,9 +265,12 @@ impl GroupsSeen {
         &mut self,
         node: NodeId,
         partition: TopicPartition,
-        nodes: &Nodes,
-        at: Time,
+        history: &History,
+        context: &mut Context<'_>,
     ) {
+        coordinator_loads::on_replica_changed(node, partition, self, history, context);
+        committed_group_state::on_replica_changed(node, partition, context);
+        let (nodes, at) = (context.nodes, context.at);
         let changed_offsets = Arc::make_mut(&mut self.changed_offsets);
         changed_offsets.clear();
         let Some((coordinator, now)) = coordinator(nodes, node, partition) else { return };
@@ -274,16 +294,23 @@ impl GroupsSeen {
             names.filter(|name| coordinator.partition_of(name) == partition.partition).cloned().collect();
         let groups = Arc::make_mut(&mut self.groups);
         for name in names {
-            if let Some(group) = coordinator.group(&name) {
+            if let Some(view) = GroupView::of(coordinator, &name) {
+                let group = view.stored;
                 let seen = groups.entry(name).or_insert_with(|| GroupSeen::new(at));
-                let changed = seen.observe(group, now, log_end, at);
+                let changed = seen.observe(view, now, log_end, at);
                 changed_offsets.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
                 if is_newest {
                     seen.update_stored(group, now, log);
+                    self.has_seen_consumer_group |= view.consumer.is_some();
+                    let (before, log) =
+                        (seen.consumer.take(), view.consumer.and_then(|_| history.get(partition)));
+                    seen.consumer =
+                        log.and_then(|log| consumer_groups_seen::observe(before, (view, now), log, context));
                 }
             } else if let Some(seen) = groups.get_mut(&name).filter(|_| is_newest) {
                 (seen.assignment_version, seen.committed_version, seen.stored_version) = (None, None, None);
                 seen.stored.clear();
+                seen.consumer = None;
             }
         }
     }
@@ -307,9 +334,9 @@ impl GroupsSeen {
 
 /// Returns the state of a consumer group as stored by its coordinator. If several brokers act as the group's
 /// coordinator, returns the state with the highest generation.
-pub(in crate::observers::checkers) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<&'a Group> {
-    let known = nodes.brokers().filter_map(|(_, broker)| broker.groups().group(name));
-    known.max_by_key(|group| group.generation)
+pub(in crate::observers::checkers) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<GroupView<'a>> {
+    let known = nodes.brokers().filter_map(|(_, broker)| GroupView::of(broker.groups(), name));
+    known.max_by_key(|group| group.generation())
 }
 
 /// Returns the running consumers that are members of a group or are trying to join it.

@@ -5,6 +5,7 @@ mod allowed_loss;
 pub(in crate::observers::checkers) mod cleanup;
 pub(in crate::observers::checkers) mod clocks;
 pub mod committed_log;
+mod consumer_groups_seen;
 pub(in crate::observers::checkers) mod contents;
 mod deleted_topics;
 pub(in crate::observers::checkers) mod groups_seen;

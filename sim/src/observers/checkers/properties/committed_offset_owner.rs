@@ -20,7 +20,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "this property does not apply to a member that owned the partition when it sent the commit",
+    excused: "this property does not apply to a member that owned the partition when it sent the commit, or to a \
+         fenced member of a consumer group that has no members",
 };
 
 /// Called when a consumer receives a successful response to an offset commit. Checks that the consumer owned the
@@ -46,18 +47,27 @@ pub(in crate::observers::checkers) fn on_delivery(
     else {
         return;
     };
+    // A member of a consumer group that has lost its epoch commits as a consumer outside the group does.
+    if membership.member_state().is_some() && group.members().next().is_none() {
+        return;
+    }
     let committer = Owner::of(membership.instance(), membership.client());
     for (partition, offset) in offsets {
-        let stored = group.offsets.get(partition).filter(|record| record.committed.offset == *offset);
+        // A consumer group owns partitions by topic id, but a commit names the topic.
+        if group.consumer.is_some() && history.deleted.get(*partition).is_some() {
+            continue;
+        }
+        let stored = group.stored.offsets.get(partition).filter(|record| record.committed.offset == *offset);
         let Some(appended_at) = stored.map(|record| record.appended_at) else { continue };
         if !is_by_non_owner(seen, *partition, appended_at, &committer) {
             continue;
         }
         let Some(committed_log) = history.get(*partition) else { continue };
-        let (consumer_name, group_name, generation) = (nodes.name(node), &group.name, seen.generation);
+        let (consumer_name, group_name, generation) =
+            (nodes.name(node), group.name(), group.generation_in_words());
         let line = format!(
             "{consumer_name} committed offset {offset} of {partition}, but does not own the partition in \
-             generation {generation} of group {group_name}."
+             {generation} of group {group_name}."
         );
         context.find(&INFO, committed_log, *offset, || vec![line]);
     }

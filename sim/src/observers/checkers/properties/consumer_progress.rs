@@ -9,6 +9,7 @@ use crate::observers::checkers::memory::groups_seen::{GroupsSeen, led_offsets_pa
 use crate::observers::checkers::memory::history::History;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
+use kafka::consumer::membership::MemberState;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -46,7 +47,9 @@ pub(in crate::observers::checkers) fn finish(
         if writes_to_deleted_topic(name, history, context) {
             continue;
         }
-        let members = members(context.nodes, name);
+        let mut members = members(context.nodes, name);
+        members
+            .retain(|(_, member)| !matches!(member.membership.member_state(), Some(MemberState::Fatal(_))));
         // Do not require progress from a group if all its members have stopped after a fatal exception from `poll`.
         // Only an operator can restart them.
         if members.iter().all(|(_, member)| member.application.has_ended()) {

@@ -7,13 +7,14 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
+use kafka::group::consumer::ConsumerGroup;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::coordinator_loads as usize,
     name: "coordinator-loads",
-    claim: "a new coordinator of a group knows every committed offset that is in its own log",
-    broken: "a new group coordinator has not loaded a committed offset from its log",
+    claim: "a new coordinator of a group knows every committed offset and target assignment that is in its own log",
+    broken: "a new group coordinator has not loaded the state of a group from its log",
     also_called: "CoordinatorLoads",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -31,6 +32,15 @@ pub(in crate::observers::checkers) fn on_replica_changed(
     history: &History,
     context: &mut Context<'_>,
 ) {
+    let inconsistency =
+        context.nodes.broker(node).and_then(|broker| broker.groups().inconsistency(partition.partition));
+    if let Some(reason) = inconsistency {
+        let line = format!(
+            "{} cannot load {partition}, and serves none of its groups: {reason}.",
+            context.nodes.name(node)
+        );
+        context.find_in(&INFO, partition, Offset::ZERO, || vec![line]);
+    }
     let Some(taken_over) = groups.taken_over(node, partition, context.nodes) else { return };
     let (Some(committed_log), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else {
         return;
@@ -45,6 +55,7 @@ pub(in crate::observers::checkers) fn on_replica_changed(
                 .map(|record| record.appended_at);
             if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset())
                 || stored.is_replaced_in(log)
+                || history.is_being_deleted(consumed_partition.topic, context.nodes)
             {
                 continue;
             }
@@ -69,6 +80,19 @@ pub(in crate::observers::checkers) fn on_replica_changed(
             context.find(&INFO, committed_log, stored.appended_at, || vec![line, explanation]);
         }
     }
+}
+
+/// Returns how the consumer group that a new coordinator has loaded differs from its predecessor's in the same epoch.
+pub(in crate::observers::checkers) fn other_targets(
+    before: &ConsumerGroup,
+    loaded: &ConsumerGroup,
+) -> Option<String> {
+    let is_same_epoch = (before.epoch, before.assignment_epoch) == (loaded.epoch, loaded.assignment_epoch);
+    let mut common =
+        loaded.members.iter().filter(|(id, _)| is_same_epoch && before.members.contains_key(*id));
+    let (_, member) = common.find(|(id, _)| before.target(id) != loaded.target(id))?;
+    let (client, epoch) = (&member.subscription.client, loaded.assignment_epoch);
+    Some(format!("the new coordinator has not loaded the target assignment of {client} for epoch {epoch}."))
 }
 
 /// Returns whether a coordinator has missed an offset commit that is in its log. A commit is missed if neither it nor a

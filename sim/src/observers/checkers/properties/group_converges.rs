@@ -12,7 +12,7 @@ use kafka::time::{Micros, Time};
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::group_converges as usize,
     name: "group-converges",
-    claim: "at the end of the run every group with members is stable, and has had the same generation for 15 seconds",
+    claim: "at the end of the run every group with members is stable, and has had the same generation or epoch for 15 seconds",
     broken: "a consumer group never stops rebalancing",
     also_called: "GroupConverges",
     kind: PropertyKind::Liveness,
@@ -32,22 +32,31 @@ pub(in crate::observers::checkers) fn finish(
     context: &mut Context<'_>,
 ) {
     for (group_id, seen) in groups.all() {
-        let Some(group) = current(context.nodes, group_id).filter(|group| !group.members.is_empty()) else {
+        let Some(group) = current(context.nodes, group_id).filter(|group| group.members().next().is_some())
+        else {
             continue;
         };
-        if has_converged(group.state, seen.since, context.at)
+        if has_converged(group.state(), seen.since, context.at)
             || writes_to_deleted_topic(group_id, history, context)
         {
             continue;
         }
         let Some(committed_log) = led_offsets_partition(history, context.nodes, group_id) else { continue };
-        let (generation, group_state) = (group.generation, group.state);
+        let group_state =
+            group.consumer.map_or(format!("{:?}", group.state()), |it| it.state().name().to_owned());
+        let generation = group.generation_in_words();
+        let ago = context.at.since(seen.since).millis();
+        let began = if group.state() == GroupState::Stable {
+            format!(", which began only {ago} ms before the end")
+        } else {
+            String::new()
+        };
         let line = format!(
-            "group {group_id} was not stable in the last {seconds} s of the run: it is {group_state:?} in \
-             generation {generation}.",
+            "group {group_id} was not stable in the last {seconds} s of the run: it is {group_state} in \
+             {generation}{began}.",
             seconds = MIN_STABLE_TIME.millis() / 1000
         );
-        context.find(&INFO, committed_log, Offset(i64::from(generation)), || vec![line]);
+        context.find(&INFO, committed_log, Offset(i64::from(group.generation())), || vec![line]);
     }
 }
 

@@ -52,6 +52,8 @@ impl OneMemberPerInstance {
         let Some(own) = consumer.member().map(|member| &member.membership) else { return };
         let (Some(instance), (id, _)) = (own.instance(), own.generation()) else { return };
         let Some(group) = current(nodes, own.group()) else { return };
+        // A consumer group refuses the newer process instead, and has one entry for each instance id.
+        let (group, None) = (group.stored, group.consumer) else { return };
         let key = (own.group().clone(), instance.clone());
         let wrong = match event {
             RebalanceEvent::Assigned(_) => {

@@ -5,19 +5,21 @@
 //! commits are rejected.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::groups_seen::{current, members};
+use crate::base::groups::GroupView;
+use crate::observers::checkers::memory::groups_seen::{current, members, offsets_partition};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::{Phase, RebalanceEvent};
 use kafka::era::Release;
-use kafka::group::metadata::Group;
+use kafka::group::consumer::ConsumerGroup;
 use kafka::ids::{NodeId, Offset};
+use std::collections::BTreeMap;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::single_owner as usize,
     name: "single-owner",
-    claim: "no partition is assigned to two members of a group's latest generation",
+    claim: "no partition is assigned to two members of a group's latest generation, or of a consumer group",
     broken: "two consumers of one group own the same partition",
     also_called: "SingleOwner",
     kind: PropertyKind::Promise,
@@ -42,7 +44,13 @@ pub(in crate::observers::checkers) fn on_delivery(
     let crate::base::nodes::Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
     let Some(own) = consumer.member().map(|member| &member.membership) else { return };
     let Some(group) = current(nodes, own.group()) else { return };
-    let unfenced = members(nodes, &group.name).into_iter().filter(|(_, member)| is_unfenced(member, group));
+    // After a loss, a consumer group uses epochs again with other assignments, and has no rebalance that ends them.
+    if group.consumer.is_some()
+        && offsets_partition(history, nodes, group.name()).is_none_or(|log| !log.lost.is_empty())
+    {
+        return;
+    }
+    let unfenced = members(nodes, group.name()).into_iter().filter(|(_, member)| is_unfenced(member, group));
     let unfenced: Vec<(NodeId, &Member)> = unfenced.collect();
     if unfenced.iter().all(|(other, _)| *other != node) {
         return;
@@ -55,18 +63,39 @@ pub(in crate::observers::checkers) fn on_delivery(
         let Some(committed_log) = history.get(*partition) else { continue };
         let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(*other));
         let line = format!(
-            "{partition}: both {consumer_name} and {other_consumer} own the partition in generation \
+            "{partition}: both {consumer_name} and {other_consumer} own the partition in \
              {generation} of group {group_id}.",
-            generation = group.generation,
-            group_id = group.name
+            generation = group.generation_in_words(),
+            group_id = group.name()
         );
-        context.find(&INFO, committed_log, Offset(i64::from(group.generation)), || vec![line]);
+        context.find(&INFO, committed_log, Offset(i64::from(group.generation())), || vec![line]);
     }
 }
 
 /// Returns whether a member has finished joining the group's current generation, so that the coordinator accepts its
 /// offset commits.
-fn is_unfenced(member: &Member, group: &Group) -> bool {
+fn is_unfenced(member: &Member, group: GroupView<'_>) -> bool {
     let (id, generation) = member.membership.generation();
-    member.membership.phase() == Phase::Stable && generation == group.generation && group.has(id)
+    let is_current = match group.consumer {
+        Some(group) => group.members.get(id).is_some_and(|known| known.assignment.epoch == generation),
+        None => generation == group.generation() && group.has(id),
+    };
+    member.membership.phase() == Phase::Stable && is_current
+}
+
+/// Returns the partition that the coordinator of a consumer group lets two members own.
+pub(in crate::observers::checkers) fn at_coordinator(
+    view: GroupView<'_>,
+    group: &ConsumerGroup,
+) -> Option<String> {
+    let mut owners = BTreeMap::new();
+    let mut taken = group
+        .members
+        .values()
+        .flat_map(|it| it.assignment.taken().map(|partition| (partition, &it.subscription.client)));
+    taken.find_map(|(partition, client)| {
+        let other = owners.insert(partition, client)?;
+        let named = view.coordinator.topics().named([partition]).pop()?;
+        Some(format!("the coordinator lets both {other} and {client} own {named}."))
+    })
 }

@@ -107,7 +107,7 @@ fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
             continue;
         };
         let group = coordinator.group(name);
-        if !coordinator.coordinates(offsets_partition.partition.partition)
+        if !coordinator.has_committed_its_load(offsets_partition.partition.partition)
             || group.is_some_and(|group| waits(group, *partition))
         {
             continue;

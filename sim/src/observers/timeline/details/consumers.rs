@@ -72,6 +72,7 @@ fn activity(member: &Member, spins: bool) -> &'static str {
         (Doing::Works { .. }, _) => "processing",
         (Doing::Commits { .. }, _) => "committing",
         (Doing::Closes, _) => "closing",
+        _ if member.listener_returns_at().is_some() => "revoking",
         _ if spins => "spinning",
         _ if member.membership.coordinator().is_none() => "finding the coordinator",
         (Doing::Polls { .. }, Phase::Rejoining) => "joining",

@@ -4,6 +4,7 @@
 //! leads the coordinator's partition in the cluster metadata counts.
 
 use crate::base::facts::EventId;
+use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::timeline::Series;
 use kafka::broker::Broker;
@@ -22,7 +23,9 @@ type Coordinated<T> = BTreeMap<Arc<str>, Series<Option<(NodeId, T)>>>;
 pub(crate) struct GroupState {
     pub state: &'static str,
     pub generation: i32,
-    /// The id of each member, and whether the coordinator holds its JoinGroup request.
+    pub is_consumer_group: bool,
+    /// The id of each member, and whether the coordinator holds its JoinGroup request or, in a consumer group, whether
+    /// it has reached the group epoch.
     pub members: Vec<(Arc<str>, bool)>,
 }
 
@@ -102,15 +105,22 @@ impl Coordinators {
         };
         for name in names {
             let own = broker.filter(|broker| coordinates(broker, &name, nodes));
-            let group = own.and_then(|broker| broker.groups().group(&name));
-            let state = group.map(|group| {
-                self.record_offsets(event, group);
-                let members =
-                    group.members.iter().map(|member| (Arc::clone(&member.id), member.joins.is_some()));
+            let state = own.and_then(|broker| GroupView::of(broker.groups(), &name)).map(|group| {
+                self.record_offsets(event, group.stored);
+                let has_joined = |id: &Arc<str>| match group.consumer {
+                    Some(known) => known.members[id].assignment.is_reconciled_to(known.epoch),
+                    None => {
+                        group.stored.members.iter().any(|member| member.id == *id && member.joins.is_some())
+                    }
+                };
                 GroupState {
-                    state: group.state.name(&slot.era),
-                    generation: group.generation,
-                    members: members.collect(),
+                    state: group.state_name(&slot.era),
+                    generation: group.generation(),
+                    is_consumer_group: group.consumer.is_some(),
+                    members: group
+                        .members()
+                        .map(|member| (Arc::clone(member.id), has_joined(member.id)))
+                        .collect(),
                 }
             });
             update(&mut self.groups, (event, node), name, state);

@@ -8,6 +8,7 @@ use super::{Machines, all_nodes};
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
 use kafka::consumer::application::Doing;
+use kafka::group::consumer::Timeout;
 use kafka::group::metadata::DelayedJoin;
 use kafka::ids::NodeId;
 use kafka::raft::quorum_state::Role;
@@ -155,6 +156,20 @@ impl Search<'_> {
     fn of_coordinators(&mut self, node: NodeId, broker: &Broker) {
         let nodes = self.nodes;
         for group in groups_of(broker, nodes) {
+            for (id, member) in
+                broker.groups().consumer_group(&group.name).into_iter().flat_map(|it| &it.members)
+            {
+                let ends = |timeout| broker.groups().timeout_of(&group.name, id, timeout);
+                if let Some(ends) = ends(Timeout::Session) {
+                    let (peer, span) =
+                        (self.member_ids.get(id).copied(), broker.groups().session_of(&group.name, member));
+                    self.add_session("member-session", node, peer, (ends, span));
+                }
+                if let Some(ends) = ends(Timeout::Rebalance) {
+                    let span = Micros::from_millis(member.subscription.rebalance_timeout.into());
+                    self.add("rebalance", node, &group.name, (ends, span));
+                }
+            }
             match group.join {
                 Some(DelayedJoin::Rebalance { at }) => {
                     self.add("rebalance", node, &group.name, (at, group.rebalance_timeout()));

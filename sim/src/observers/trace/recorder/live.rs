@@ -84,8 +84,10 @@ impl Recorder {
 
     /// Adds a remark about a client's request, unless the story has it already. Returns whether the remark was added.
     pub(crate) fn say_once(&mut self, text: &str) -> bool {
-        let remarks = &mut self.live().remarks;
-        let is_new = remarks.len() < MOST_REMARKS && remarks.insert(shortened(text, LONGEST_TEXT));
+        // The replay of a session with more detail has an ordinary story, which has every remark.
+        let is_new = self.live.as_mut().is_none_or(|live| {
+            live.remarks.len() < MOST_REMARKS && live.remarks.insert(shortened(text, LONGEST_TEXT))
+        });
         if is_new {
             self.say(Voice::Says, text);
         }
@@ -120,9 +122,11 @@ impl Recorder {
 
     /// Adds a line with a text that may be a program's own. `event` is the last event.
     pub(crate) fn on_remark(&mut self, event: EventId, node: NodeId, text: &str, known: Known<'_>) {
-        let origin = Origin { at: known.nodes.now, event, cause: event };
-        let line = self.live_line(origin, node, shortened(text, LONGEST_TEXT), known);
-        self.push_live(Entry::Line(line));
+        if self.on {
+            let origin = Origin { at: known.nodes.now, event, cause: event };
+            let line = self.live_line(origin, node, shortened(text, LONGEST_TEXT), known);
+            self.push(Entry::Line(line));
+        }
     }
 
     /// Counts the records that a response gives to a real client. `event` is the last event.
@@ -169,6 +173,13 @@ impl Recorder {
             Fact::Note(Note::Transaction(id, _)) if is_feeder(id) => return,
             Fact::Note(note) => {
                 self.noted.insert(note.name());
+                if let Note::Group(
+                    group,
+                    GroupNote::MemberJoined { member } | GroupNote::MemberReplaced { member, .. },
+                ) = note
+                {
+                    self.name_member(node, (group, member), known.nodes);
+                }
                 if self.count_traffic(origin, note, known) {
                     return;
                 }

@@ -120,7 +120,7 @@ pub(super) fn pause_seek_and_close(plan: &mut Draft<'_>, _: &Draws, draw: Draw) 
 pub(super) fn use_own_assignor(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const NAMES: [&str; 2] = ["consumer-10", "consumer-11"];
     let (model, topics) = plan.shape.members.last()?.clone();
-    require(plan.shape.partitions.len() >= NAMES.len())?;
+    require(plan.shape.partitions.len() >= NAMES.len() && !plan.shape.uses_consumer_protocol(&model))?;
     require(!plan.has_step(|step| matches!(step, Step::AddPartitions(_))))?;
     let partitions = draw.shuffled(4, &plan.shape.partitions);
     let share = |index: usize| {

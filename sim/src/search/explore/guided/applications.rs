@@ -6,10 +6,10 @@ use super::run::Run;
 use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step, Subscribe};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
 use crate::search::explore::draw::Draw;
-use crate::search::explore::log;
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{CONSUMER, millis};
 use crate::search::explore::workload::{Planned, batch, produce};
+use crate::search::explore::{consumer_protocol, log};
 use kafka::command::StartAt;
 
 /// The integers 0 and 1 as `IntegerSerializer` writes them. All other generated keys are printable text.
@@ -107,10 +107,12 @@ impl Run<'_> {
         let members = if draw.one_in(0, 2) { all.clone() } else { vec![draw.of(1, all)] };
         let mut steps = Vec::new();
         for (name, topics) in members {
-            let by = Many(vec![name]);
+            let by = Many(vec![name.clone()]);
             let subscribe = |to| Step::Subscribe(Subscribe { by: by.clone(), to: Some(to), pattern: None });
             steps.push(at_once(match topics.0.len() > 1 && draw.in_ten(2, 7) {
-                true => subscribe(Many(vec![draw.of(3, &topics.0)])),
+                true => {
+                    consumer_protocol::subscribe_to_one(draw, &self.root.shape, &name, draw.of(3, &topics.0))
+                }
                 false => Step::Close(by.clone()),
             }));
             steps.push((duration(draw), subscribe(topics)));

@@ -162,8 +162,14 @@ impl Observer {
     fn on_note(&mut self, world: &World, node: NodeId, note: &Note) -> u64 {
         let event = abstract_event(world, node, note);
         self.last_node = Some(node);
-        if let Note::Group(_, note @ (GroupNote::RebalanceBegan { .. } | GroupNote::Stable { .. })) = note {
-            self.is_rebalancing = matches!(note, GroupNote::RebalanceBegan { .. });
+        match note {
+            Note::Group(_, GroupNote::RebalanceBegan { .. } | GroupNote::GroupEpochRaised { .. }) => {
+                self.is_rebalancing = true
+            }
+            Note::Group(_, GroupNote::Stable { .. } | GroupNote::Reconciled { .. }) => {
+                self.is_rebalancing = false
+            }
+            _ => {}
         }
         if begins_new_period(note) {
             self.held.iter_mut().for_each(|held| held.age = (held.age + 1).min(2));
@@ -256,7 +262,7 @@ fn begins_new_period(note: &Note) -> bool {
     matches!(
         note,
         Note::Replica(_, ReplicaNote::BecameLeader { .. })
-            | Note::Group(_, GroupNote::GenerationBegan { .. })
+            | Note::Group(_, GroupNote::GenerationBegan { .. } | GroupNote::TargetComputed { .. })
             | Note::Transaction(_, TransactionNote::StateChanged { state: Ongoing, .. })
     )
 }

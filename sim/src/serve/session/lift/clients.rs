@@ -5,8 +5,10 @@ use kafka::consumer::protocol::read_topics;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::messages::Request;
+use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::fetch::{FetchRequest, IsolationLevel};
 use kafka::messages::join_group::JoinGroupRequest;
+use kafka::messages::leave_group::LeaveGroupRequest;
 use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
@@ -159,9 +161,12 @@ impl Clients {
             Request::JoinGroup(join) if &*join.protocol_type == "consumer" => {
                 self.on_join(now, id, join, is_usable)
             }
-            Request::LeaveGroup(leave) => {
-                if let Some(index) = self.running.remove(&(id.clone(), Identity::Member(leave.group.clone())))
-                {
+            Request::ConsumerGroupHeartbeat(heartbeat) if heartbeat.epoch >= 0 => {
+                self.on_heartbeat(now, id, heartbeat, is_usable)
+            }
+            Request::LeaveGroup(LeaveGroupRequest { group, .. })
+            | Request::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest { group, .. }) => {
+                if let Some(index) = self.running.remove(&(id.clone(), Identity::Member(group.clone()))) {
                     self.actions.push((now, Action::Step(json!({ "close": self.all[index].name }))));
                 }
             }
@@ -274,14 +279,8 @@ impl Clients {
     fn on_join(&mut self, now: Time, id: &Arc<str>, join: &JoinGroupRequest, is_usable: IsUsable<'_>) {
         self.members.insert(id.clone());
         let Some((assignor, subscription)) = join.protocols.first() else { return };
-        let mut topics = read_topics(subscription, Topic::existing).unwrap_or_default();
-        topics.retain(|topic| is_usable(TopicPartition { topic: *topic, partition: 0 }));
-        topics.sort_unstable();
-        topics.dedup();
-        if topics.is_empty() {
-            return;
-        }
-        let index = self.client(id, Identity::Member(join.group.clone()), || {
+        let topics = read_topics(subscription, Topic::existing).unwrap_or_default();
+        self.subscribe(now, (id, &join.group), topics, is_usable, || {
             let mut settings = json!({
                 "group.id": &*join.group,
                 "auto.offset.reset": "earliest",
@@ -301,6 +300,44 @@ impl Clients {
             }
             settings
         });
+    }
+
+    fn on_heartbeat(
+        &mut self,
+        now: Time,
+        id: &Arc<str>,
+        heartbeat: &ConsumerGroupHeartbeatRequest,
+        is_usable: IsUsable<'_>,
+    ) {
+        self.members.insert(id.clone());
+        let topics = heartbeat.topics.iter().flatten().filter_map(|name| Topic::existing(name)).collect();
+        self.subscribe(now, (id, &heartbeat.group), topics, is_usable, || {
+            let mut settings = json!({ "group.id": &*heartbeat.group, "group.protocol": "consumer", "auto.offset.reset": "earliest" });
+            let timeout = heartbeat.rebalance_timeout.map(|timeout| timeout.max(1).to_string().into());
+            let optional = [("group.instance.id", &heartbeat.instance), ("group.remote.assignor", &heartbeat.assignor), ("max.poll.interval.ms", &timeout)];
+            for (name, value) in optional {
+                value.iter().for_each(|value| settings[name] = json!(&**value));
+            }
+            settings
+        });
+    }
+
+    /// Lets the member that a client has in a group subscribe to topics. A new member gets the `settings`.
+    fn subscribe(
+        &mut self,
+        now: Time,
+        (id, group): (&Arc<str>, &Arc<str>),
+        mut topics: Vec<Topic>,
+        is_usable: IsUsable<'_>,
+        settings: impl FnOnce() -> Value,
+    ) {
+        topics.retain(|topic| is_usable(TopicPartition { topic: *topic, partition: 0 }));
+        topics.sort_unstable();
+        topics.dedup();
+        if topics.is_empty() {
+            return;
+        }
+        let index = self.client(id, Identity::Member(group.clone()), settings);
         let member = &mut self.all[index];
         if member.topics != topics {
             let names: Vec<&str> = topics.iter().map(|topic| topic.name()).collect();

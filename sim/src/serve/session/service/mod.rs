@@ -6,6 +6,7 @@ mod mistake;
 mod traffic;
 
 use crate::observers::trace::layout::{abbreviated, counted, few};
+use crate::scenarios::observe::ClusterView;
 use crate::scenarios::step::Service;
 use crate::scenarios::verbs::service::Guarantee;
 use crate::scenarios::words::Span;
@@ -300,12 +301,15 @@ impl ServiceVerdict {
 fn rebalancing(world: &World) -> impl Iterator<Item = String> {
     let is_rebalancing =
         |state| matches!(state, GroupState::PreparingRebalance | GroupState::CompletingRebalance);
-    committing_groups(world).filter(move |group| is_rebalancing(group.state)).map(|group| {
-        format!(
-            "the group {} is in a rebalance, in which a member that has ended can cost a session timeout",
-            named(&group.name)
-        )
-    })
+    let state = |name| ClusterView(world).group_view(name).map(|(_, group)| group.state());
+    committing_groups(world).filter(move |group| state(&group.name).is_some_and(is_rebalancing)).map(
+        |group| {
+            format!(
+                "the group {} is in a rebalance, in which a member that has ended can cost a session timeout",
+                named(&group.name)
+            )
+        },
+    )
 }
 
 /// Returns the failure that the command's processes show, whatever their output is.

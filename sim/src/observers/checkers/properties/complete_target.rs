@@ -1,0 +1,68 @@
+//! `complete-target`: the target assignment of a consumer group fits what its members subscribe to.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::base::groups::GroupView;
+use kafka::era::Release;
+use kafka::group::consumer::{ConsumerGroup, MemberState};
+use kafka::ids::TopicPartition;
+use std::collections::BTreeMap;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::complete_target as usize,
+    name: "complete-target",
+    claim: "the target assignment of a consumer group gives each partition of the subscribed topics to exactly one \
+         subscriber, and no member that is revoking keeps a topic that it has unsubscribed from",
+    broken: "the assignment of a consumer group does not fit its subscriptions",
+    also_called: "CompleteTarget",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(4, 0, 0),
+    source: "KIP-848",
+    excused: "a target assignment is not checked while the group epoch is ahead of it, or before a heartbeat has \
+         noticed a change of the topics",
+};
+
+/// Returns what is wrong with the assignment of a consumer group.
+pub(in crate::observers::checkers) fn check(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
+    let is_current =
+        group.epoch == group.assignment_epoch && view.coordinator.has_compared_topics(view.name());
+    unsubscribed(view, group).or_else(|| is_current.then(|| in_target(view, group)).flatten())
+}
+
+fn unsubscribed(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
+    // The topics that match a pattern change without a request of the member.
+    let revoking = group.members.values().filter(|it| it.assignment.state == MemberState::Unrevoked);
+    revoking.filter(|it| it.subscription.pattern.is_none()).find_map(|member| {
+        let assigned = view.coordinator.topics().named(member.assignment.assigned.keys());
+        let kept = assigned.into_iter().find(|of| !member.subscription.topics.contains(of.topic.name()))?;
+        Some(format!(
+            "{} has unsubscribed from {}, but is not told to revoke {kept}.",
+            member.subscription.client, kept.topic
+        ))
+    })
+}
+
+fn in_target(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
+    let (topics, epoch) = (view.coordinator.topics(), group.epoch);
+    let mut owners = BTreeMap::new();
+    for (id, member) in &group.members {
+        let (client, subscribed) = (&member.subscription.client, group.topics_of(&member.subscription));
+        for partition in topics.named(group.target(id).iter()) {
+            if !subscribed.iter().any(|name| ***name == *partition.topic.name()) {
+                return Some(format!(
+                    "the target for epoch {epoch} gives {partition} to {client}, which does not subscribe to it."
+                ));
+            }
+            if let Some(other) = owners.insert(partition, client) {
+                return Some(format!(
+                    "the target for epoch {epoch} gives {partition} to both {other} and {client}."
+                ));
+            }
+        }
+    }
+    let subscribed = group.members.values().flat_map(|member| group.topics_of(&member.subscription));
+    let mut all = subscribed.filter_map(|name| topics.get(name)).flat_map(|info| {
+        (0..info.partitions).map(|partition| TopicPartition { topic: info.topic, partition })
+    });
+    let missing = all.find(|partition| !owners.contains_key(partition))?;
+    Some(format!("the target for epoch {epoch} gives {missing} to no member, and no other target is due."))
+}

@@ -1,0 +1,44 @@
+//! `lost-heartbeat`: one heartbeat without a response does not fence a member of a consumer group.
+//!
+//! The lost response may have had a new epoch. So the coordinator also accepts the member's previous epoch.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::memory::groups_seen::offsets_partition;
+use crate::observers::checkers::memory::history::History;
+use kafka::command::Delivery;
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::lost_heartbeat as usize,
+    name: "lost-heartbeat",
+    claim: "a member of a consumer group is not fenced because one of its heartbeats got no response",
+    broken: "one lost heartbeat fences a member of a consumer group",
+    also_called: "LostHeartbeat",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(4, 0, 0),
+    source: "KIP-848",
+    excused: "Kafka refuses a static member whose first response is lost with UNRELEASED_INSTANCE_ID, which is not \
+         reported here. The property is not checked after __consumer_offsets has lost committed records",
+};
+
+/// Checks why a member was last fenced, when its application learns that it has lost or got partitions.
+#[inline]
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    history: &History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::Rebalanced(_) = delivery else { return };
+    let Some(own) = context.nodes.member(node).map(|member| &member.membership) else { return };
+    let Some(fenced) = own.last_fenced_epoch().filter(|fenced| fenced.failed_heartbeats == 1) else { return };
+    let Some(log) = offsets_partition(history, context.nodes, own.group()).filter(|log| log.lost.is_empty())
+    else {
+        return;
+    };
+    let (name, group, epoch, at) = (context.nodes.name(node), own.group(), fenced.epoch, fenced.at.millis());
+    context.find(&INFO, log, Offset(at as i64), || {
+        vec![format!("group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single heartbeat had failed.")]
+    });
+}

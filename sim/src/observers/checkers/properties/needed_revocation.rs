@@ -1,0 +1,62 @@
+//! `needed-revocation`: a member of a consumer group never has to revoke a partition that stays in its target.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::base::groups::GroupView;
+use kafka::era::Release;
+use kafka::group::consumer::{ConsumerGroup, MemberState};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::needed_revocation as usize,
+    name: "needed-revocation",
+    claim: "the coordinator of a consumer group never revokes a partition that stays in its owner's target assignment, \
+         and never makes a member wait for a partition that it has revoked itself",
+    broken: "a member of a consumer group has to pause a partition that it keeps",
+    also_called: "NoPause",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(4, 0, 0),
+    source: "KIP-848",
+    excused: "a classic member with an eager assignor revokes all its partitions by itself",
+};
+
+/// Returns the partition that a member has been told to revoke between two states of a group, although it was in the
+/// member's target all the time, or that it has revoked and does not get back at once.
+pub(in crate::observers::checkers) fn check(
+    view: GroupView<'_>,
+    before: &ConsumerGroup,
+    now: &ConsumerGroup,
+) -> Option<String> {
+    // With more epochs between the two states, a target or a subscription may have changed and changed back.
+    if now.epoch > before.epoch + 1 || now.assignment_epoch > before.assignment_epoch + 1 {
+        return None;
+    }
+    now.members.iter().find_map(|(id, member)| {
+        let former = before.members.get(id)?;
+        let is_free =
+            |partition| now.members.values().all(|it| it.assignment.taken().all(|taken| taken != partition));
+        let own = former.assignment.revoking.keys().filter(|partition| {
+            member.assignment.state == MemberState::Unreleased
+                && member.assignment.epoch == now.assignment_epoch
+                && now.target(id).contains(partition)
+                && is_free(*partition)
+        });
+        let is_subscribed =
+            |topic: &str| now.topics_of(&member.subscription).iter().any(|name| ***name == *topic);
+        if let Some(partition) =
+            view.coordinator.topics().named(own).into_iter().find(|of| is_subscribed(of.topic.name()))
+        {
+            return Some(format!(
+                "{} must wait for {partition}, which only it has owned.",
+                member.subscription.client
+            ));
+        }
+        let stays = member.assignment.revoking.keys().filter(|partition| {
+            former.assignment.assigned.contains_key(partition)
+                && [before, now]
+                    .iter()
+                    .all(|group| group.targets.get(id).is_some_and(|it| it.contains(partition)))
+        });
+        let named = view.coordinator.topics().named(stays);
+        let partition = named.into_iter().find(|of| is_subscribed(of.topic.name()))?;
+        Some(format!("{} must revoke {partition}, which stays in its target.", member.subscription.client))
+    })
+}

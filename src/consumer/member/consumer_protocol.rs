@@ -1,0 +1,140 @@
+//! The two threads of a consumer with `group.protocol=consumer` (`AsyncKafkaConsumer`, `ConsumerNetworkThread`).
+//!
+//! The background thread finds the coordinator, sends heartbeats, and retries commits. The application's thread runs
+//! the rebalance listener, inside `poll`. A commit or OffsetFetch request waits until the coordinator is known, and
+//! gets the member's epoch when it is sent.
+//!
+//! Left out: the races between the two threads; `CloseOptions`; a reconciliation that begins outside of `poll`, as it
+//! can without auto-commit; and sending a `commitSync` that has timed out before its first attempt.
+
+use super::{BeforeJoin, Commit, RequestPurpose};
+use crate::consumer::Consumer;
+use crate::consumer::membership::MemberState;
+use crate::error::ErrorCode;
+use crate::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatResponse, JOIN};
+use crate::messages::offset_fetch::FetchingMember;
+use crate::messages::{ApiKey, Request};
+use crate::node::Env;
+use crate::note::{ClientNote, Note};
+use crate::time::{Micros, Time};
+
+impl Consumer {
+    /// Runs the background thread.
+    pub(in crate::consumer) fn run_network_thread(&mut self, env: &mut Env<'_>) {
+        let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
+        if member.is_closed {
+            return;
+        }
+        member.membership.reconcile(&mut self.client.metadata, false, env.now);
+        self.client.maybe_update_metadata(env);
+        if member.before_join == BeforeJoin::Again && member.membership.not_before() <= env.now {
+            self.commit_before_reconciling(env);
+        }
+        let (interval, member) = (self.config.group.max_poll_interval, self.member_mut());
+        let Some(request) = member.membership.background(env.now) else { return };
+        if member.membership.member_state() == Some(MemberState::Stale)
+            && request.api() != ApiKey::FindCoordinator
+        {
+            env.note(|| Note::Client(ClientNote::PollTimedOut { interval }));
+            return member.enqueue(request, RequestPurpose::Former);
+        }
+        member.enqueue_membership_request(Some(request));
+    }
+
+    /// Returns when the background thread retries the commit that precedes a reconciliation.
+    pub(in crate::consumer) fn commits_again_at(&mut self) -> Time {
+        let member = self.member_mut();
+        let is_due = member.before_join == BeforeJoin::Again && !member.is_closed;
+        if is_due { member.membership.not_before() } else { Time::NEVER }
+    }
+
+    fn commit_before_reconciling(&mut self, env: &mut Env<'_>) {
+        let member = self.member_mut();
+        let commits = member.auto_commit.is_some() && env.now < member.before_join_until;
+        let is_sent = commits && self.commit(Commit::BeforeJoin, env);
+        self.member_mut().before_join = if is_sent { BeforeJoin::Asked } else { BeforeJoin::Done };
+    }
+
+    /// Runs the group protocol in one iteration of `poll`. Returns the time until which the application's thread is
+    /// inside `onPartitionsRevoked`, if it is.
+    pub(in crate::consumer) fn run_listener(&mut self, env: &mut Env<'_>) -> Option<Time> {
+        let (timeout, takes) = (self.config.group.max_poll_interval, self.behaviour.revocation_time);
+        let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
+        if let Some(until) = member.listener_returns_at.filter(|until| *until > env.now) {
+            return Some(until);
+        }
+        let has_revoked = member.listener_returns_at.take().is_some();
+        if matches!(member.membership.member_state(), Some(MemberState::Stale | MemberState::Fenced)) {
+            // This commit has no epoch, so the coordinator accepts it only if the group has no members.
+            self.commit_if_due(env);
+        }
+        let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
+        member.membership.on_poll(env.now);
+        if member.membership.reconcile(&mut self.client.metadata, true, env.now) {
+            member.forget_commit(Commit::BeforeJoin);
+            member.before_join_until = env.now + timeout;
+            self.commit_before_reconciling(env);
+        }
+        let member = self.member_mut();
+        if member.membership.is_in_reconciliation() && member.before_join == BeforeJoin::Done {
+            let partitions = member.membership.revoking();
+            if !has_revoked && !partitions.is_empty() && takes > Micros::ZERO {
+                env.note(|| {
+                    Note::Client(ClientNote::RevokesSlowly { partitions: partitions.to_vec(), takes })
+                });
+                return Some(*member.listener_returns_at.insert(env.now + takes));
+            }
+            member.membership.finish_reconciliation(env.now);
+            member.auto_commit.iter_mut().for_each(|timer| timer.restart(env.now, &mut member.commits_ahead));
+            // The acknowledgement precedes the OffsetFetch request for the new partitions.
+            self.run_network_thread(env);
+        }
+        self.apply_rebalance_events(env);
+        None
+    }
+
+    /// Gives a request the member's current epoch.
+    pub(super) fn set_epoch(&mut self, request: &mut Request, about: &mut RequestPurpose) {
+        let (id, epoch) = self.member_mut().membership.generation();
+        match (request, about) {
+            (Request::OffsetCommit(commit), RequestPurpose::Commit(sent)) => {
+                (commit.generation, sent.generation) = (epoch, epoch);
+            }
+            (Request::OffsetFetch(fetch), _) => {
+                fetch.member = (epoch > 0).then(|| FetchingMember::new(id.clone(), epoch));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn on_consumer_heartbeat(
+        &mut self,
+        answer: ConsumerGroupHeartbeatResponse,
+        env: &mut Env<'_>,
+    ) {
+        match answer.error {
+            Some(error) => self.on_heartbeat_error(error, env),
+            None => {
+                let member = self.member_mut();
+                member.attempts.heartbeats = 0;
+                member.membership.on_accepted_heartbeat(answer, env.now);
+            }
+        }
+    }
+
+    pub(super) fn on_heartbeat_error(&mut self, error: ErrorCode, env: &mut Env<'_>) {
+        self.back_off_heartbeat(env);
+        let membership = &mut self.member_mut().membership;
+        let epoch = membership.generation().1.max(JOIN);
+        membership.on_refused_heartbeat(error, env.now);
+        if !error.is_retriable() {
+            env.note(|| {
+                Note::Client(ClientNote::EpochRefused {
+                    api: ApiKey::ConsumerGroupHeartbeat.name(),
+                    epoch,
+                    error: error.newest_name(),
+                })
+            });
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Bugs that can be deliberately injected into the group coordinator of Kafka 4.0 and later, to test that the
+//! simulator's checkers detect them. [`crate::rules::planted`] has the injected bugs of brokers and clients.
+
+rule! {
+    /// Which bug is deliberately injected into the group coordinator, to test that a checker detects the bug. No Kafka
+    /// release has any of these bugs.
+    PlantedInGroups("planted-in-groups", Planted) {
+        /// No bug is deliberately injected into the group coordinator.
+        None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
+        /// Injected bug: a coordinator gives a member of a consumer group a partition that another member has not
+        /// revoked.
+        PartitionShared("partition-shared", "no release", []),
+        /// Injected bug: a coordinator accepts the offset commits of a member that it has removed from its consumer
+        /// group.
+        AnyEpochCommits("any-epoch-commits", "no release", []),
+        /// Injected bug: the target assignment of a consumer group with several members omits a partition.
+        PartitionLeftOut("partition-left-out", "no release", []),
+        /// Injected bug: the removal of a member lowers the epoch of a consumer group.
+        GroupEpochFalls("group-epoch-falls", "no release", []),
+        /// Injected bug: a member of a consumer group that waits for a partition never gets it.
+        NeverHandedOver("never-handed-over", "no release", []),
+        /// Injected bug: a member of a consumer group that must revoke one partition is told to revoke all.
+        RevokesEverything("revokes-everything", "no release", []),
+        /// Injected bug: a new coordinator does not load the target assignments of a consumer group.
+        TargetsNotLoaded("targets-not-loaded", "no release", []),
+        /// Injected bug: a coordinator fences a member of a consumer group that has missed one response.
+        PreviousEpochFenced("previous-epoch-fenced", "no release", []),
+        /// Injected bug: a group coordinator responds before the high watermark has passed its write.
+        GroupWriteUnreplicated("group-write-unreplicated", "no release", []),
+    }
+}
+
+impl PlantedInGroups {
+    /// Returns whether the coordinator responds before the high watermark has passed its write.
+    pub(crate) fn responds_before_replication(self) -> bool {
+        self == PlantedInGroups::GroupWriteUnreplicated
+    }
+
+    /// Returns whether the removal of a member lowers the group epoch.
+    pub(crate) fn lowers_the_group_epoch(self) -> bool {
+        self == PlantedInGroups::GroupEpochFalls
+    }
+
+    /// Returns whether a target assignment omits a partition.
+    pub(crate) fn omits_a_partition(self) -> bool {
+        self == PlantedInGroups::PartitionLeftOut
+    }
+
+    /// Returns whether a heartbeat with the member's previous epoch is fenced.
+    pub(crate) fn fences_the_previous_epoch(self) -> bool {
+        self == PlantedInGroups::PreviousEpochFenced
+    }
+
+    /// Returns whether a removed member may commit offsets.
+    pub(crate) fn accepts_any_commit(self) -> bool {
+        self == PlantedInGroups::AnyEpochCommits
+    }
+
+    /// Returns whether a member never gets a partition that it waits for.
+    pub(crate) fn never_hands_over(self) -> bool {
+        self == PlantedInGroups::NeverHandedOver
+    }
+
+    /// Returns whether a member that must revoke one partition is told to revoke all.
+    pub(crate) fn revokes_everything(self) -> bool {
+        self == PlantedInGroups::RevokesEverything
+    }
+
+    /// Returns whether a member gets a partition that another member has not revoked.
+    pub(crate) fn shares_partitions(self) -> bool {
+        self == PlantedInGroups::PartitionShared
+    }
+
+    /// Returns whether a new coordinator does not load the target assignments.
+    pub(crate) fn skips_stored_targets(self) -> bool {
+        self == PlantedInGroups::TargetsNotLoaded
+    }
+}
