@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 from codec import Codec, Struct
 from family_admin import Configs, Operators, Topics
+from family_consumer_groups import ConsumerGroups, MixedGroups
 from family_groups import Groups, Offsets
 from family_records import Fetch, Idempotence, Produce
 from family_transactions import Transactions, Transactions2
@@ -23,6 +24,8 @@ from script import Script
 from session import PENDING, Cluster, Session, Stuck
 
 FAMILIES = [Topics, Configs, Operators, Produce, Idempotence, Fetch, Offsets, Groups, Transactions, Transactions2]
+# The families of Kafka 4.3 and later, and the first seed that selects them.
+NEWER_FAMILIES, FIRST_NEWER_SEED = [ConsumerGroups, MixedGroups], 1000
 FEATURE_APIS = {
     "group.version": "ConsumerGroupHeartbeat",
     "share.version": "ShareGroupHeartbeat",
@@ -102,6 +105,8 @@ def replay(cluster: Cluster, sequence: Struct, messages: bool = False) -> list[D
 
 
 def family_of(seed: int, cluster: Cluster) -> type[Script]:
+    if seed >= FIRST_NEWER_SEED:
+        return NEWER_FAMILIES[seed % len(NEWER_FAMILIES)]
     family = FAMILIES[seed % len(FAMILIES)]
     return Transactions if family is Transactions2 and cluster.versions["EndTxn"][1] < 5 else family
 
@@ -234,7 +239,7 @@ def main() -> int:
     commands = parser.add_subparsers(required=True)
     recorder = commands.add_parser("record", help="store a cluster's answers")
     checker = commands.add_parser("check", help="compare a cluster's answers with stored ones")
-    families = [family.__name__ for family in FAMILIES]
+    families = [family.__name__ for family in FAMILIES + NEWER_FAMILIES]
     for command, run in ((recorder, record), (checker, check)):
         command.set_defaults(run=run)
         command.add_argument("bootstrap", help="HOST:PORT,... on loopback")
