@@ -198,6 +198,9 @@ impl CatchUp {
             return None;
         }
         let patience = *self.patience.get_or_insert_with(|| patience(service, world));
+        if patience >= service.catch_up() && now < self.waited_in_vain + patience {
+            return None;
+        }
         // An instance that is starting may still write, or may turn out to be unable to start.
         let is_starting = world.instances.unconnected().next().is_some()
             || kept_crashing(world, Time(now.0.saturating_sub(SETTLE.0)), 1).is_some();

@@ -337,8 +337,8 @@ impl World {
     pub(crate) fn has_half_open_request(&self) -> bool {
         use crate::engine::net::connection::{AcceptorEnd, OpenerEnd};
         self.kernel.network.connections.all().any(|connection| {
-            let is_half_open =
-                (connection.opener_end, connection.acceptor_end) == (OpenerEnd::Open, AcceptorEnd::Gone);
+            let is_open = connection.opener_end != OpenerEnd::Closed && !connection.broken;
+            let is_half_open = is_open && connection.acceptor_end == AcceptorEnd::Gone;
             is_half_open && !connection.outstanding.is_empty() && self.nodes.is_external(connection.opener)
         })
     }
