@@ -106,9 +106,15 @@ impl GroupCoordinator {
     pub(super) fn expire_logged(&mut self, name: &Name, env: &mut Env<'_>) {
         let Some(kind) = self.shards.newest.get(name) else { return };
         let group = self.newest_offsets(name);
-        // The offsets of a consumer group expire from their commit, also if the group is empty.
-        let users =
-            if let Kind::Consumer(_) = kind { Users::Members { stable: true } } else { group.users() };
+        let users = match kind {
+            Kind::Consumer(_)
+                if self.is_empty(name) && self.era.rules.empty_group_expiry.counts_from_departure() =>
+            {
+                Users::Gone
+            }
+            Kind::Consumer(_) => Users::Members { stable: true },
+            Kind::Classic { .. } => group.users(),
+        };
         let expired =
             group.expired(self.era.rules.offset_expiry.runs(users), self.config.offsets_retention, env.wall);
         let is_dead = self.is_empty(name)

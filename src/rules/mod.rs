@@ -427,6 +427,8 @@ rules! {
     loaded_owners: loaded_owners::LoadedOwners,
     open_batch: open_batch::OpenBatch,
     dropped_pattern: dropped_pattern::DroppedPattern,
+    empty_group_expiry: empty_group_expiry::EmptyGroupExpiry,
+    downgraded_group: downgraded_group::DowngradedGroup,
     known_joiner: known_joiner::KnownJoiner,
     unsubscribed_topics: unsubscribed_topics::UnsubscribedTopics,
     second_revocation: second_revocation::SecondRevocation,

@@ -146,6 +146,16 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         "no release has it: groups/static-restart-orphans-partition tries it in a what-if",
     ),
     (
+        "empty-group-expiry",
+        &["after-members"],
+        "no release has it: consumer-protocol/idle-offset-expires tries it in a what-if",
+    ),
+    (
+        "downgraded-group",
+        &["next-generation"],
+        "no release has it: consumer-protocol/downgrade-loses-rebalance tries it in a what-if",
+    ),
+    (
         "silent-application",
         &["stays"],
         "no release has it: groups/stuck-member-blocks-rebalance tries it in a what-if",

@@ -250,8 +250,10 @@ impl Operation<'_, '_> {
                 self.coordinator,
             );
         }
+        let generation =
+            if rebalances { self.rules().downgraded_group.generation(group.epoch) } else { group.epoch };
         (classic.state, classic.generation, classic.protocol) =
-            (GroupState::Stable, group.epoch, Some(protocol));
+            (GroupState::Stable, generation, Some(protocol));
         classic.subscribed = classic.subscribed_topics();
         self.note(|_| GroupNote::Converted { to_consumer: false, epoch: group.epoch });
         self.delete_group()?;

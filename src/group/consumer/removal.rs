@@ -47,6 +47,9 @@ impl Operation<'_, '_> {
         {
             self.add(Record::TargetEpoch(Some((self.group().epoch, None))))?;
         }
+        if self.group().members.is_empty() && self.rules().empty_group_expiry.counts_from_departure() {
+            self.coordinator.table_entry(self.name, self.env).state_since = Some(self.env.wall);
+        }
         for id in ids {
             [Timeout::Session, Timeout::Rebalance, Timeout::Join, Timeout::Sync]
                 .into_iter()

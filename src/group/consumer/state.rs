@@ -241,6 +241,12 @@ impl ConsumerGroup {
         subscription.topics.iter().chain(matches.into_iter().flat_map(|matches| &matches.topics)).collect()
     }
 
+    /// Returns whether the coordinator has matched the pattern of every member against the topics.
+    pub fn has_matched_patterns(&self) -> bool {
+        let mut patterns = self.members.values().filter_map(|member| member.subscription.pattern.as_ref());
+        patterns.all(|pattern| self.matches.contains_key(pattern))
+    }
+
     /// Returns the topics to which any member subscribes.
     pub fn subscribed_topics(&self) -> BTreeSet<&Name> {
         let named = self.members.values().flat_map(|member| member.subscription.topics.iter());

@@ -136,19 +136,28 @@ impl ValidScenario {
         })
     }
 
-    /// Returns a message about each setting of the new group coordinator, if no broker starts as Kafka 4.0 or later.
+    /// Returns a message about each setting for the new group coordinator, if no broker starts as Kafka 4.0 or later.
     fn unused_group_settings(&self, eras: &[Era]) -> Vec<String> {
+        const OTHERS: [&str; 3] = [
+            "group.coordinator.append.linger.ms",
+            "group.coordinator.rebalance.protocols",
+            "group.remote.assignor",
+        ];
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
         let is_old = |era: &Era| {
             brokers
                 .iter()
                 .all(|broker| !of_node(scenario, era, &broker.name).rules.group_coordinator.is_new())
         };
-        let is_of_new = |name: &&str| {
-            name.starts_with("group.consumer.") || *name == "group.coordinator.append.linger.ms"
-        };
-        let unused = scenario.cluster.settings.names().filter(is_of_new).filter(|_| eras.iter().all(is_old));
-        unused.map(|name| format!("{name} has no effect until a broker runs Kafka 4.0 or later")).collect()
+        if !eras.iter().all(is_old) {
+            return Vec::new();
+        }
+        let of_clients = self.names.clients.iter().flat_map(|client| client.spec.settings.names());
+        let given: std::collections::BTreeSet<&str> =
+            scenario.cluster.settings.names().chain(of_clients).collect();
+        let unused =
+            given.into_iter().filter(|name| name.starts_with("group.consumer.") || OTHERS.contains(name));
+        unused.map(|name| format!("{name} has no effect: no broker starts as Kafka 4.0 or later")).collect()
     }
 
     /// Returns the first broker that has its own value for `setting`, different from the shared value in

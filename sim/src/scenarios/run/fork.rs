@@ -149,7 +149,18 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
             Some(fork) => runner.rest(fork.step).err(),
             None => runner.whole(),
         };
-        assert!(!matches!(stopped, Some(Stop::Bad(_))), "a lenient run skips steps that cannot be executed");
+        // Steps that cannot be executed are skipped, but a shrunk cluster may be unable to start.
+        let stopped = stopped.map(|stop| match stop {
+            Stop::Bad((path, problem)) => {
+                tracing::debug!("the run cannot start: {}", problem.what);
+                Stop::Unmet(super::result::Unmet {
+                    what: problem.what,
+                    instead: Vec::new(),
+                    place: runner.place(&path),
+                })
+            }
+            other => other,
+        });
         let realised = runner.realised();
         let unmet = std::mem::take(&mut runner.unmet);
         let forks = std::mem::take(&mut runner.forks);

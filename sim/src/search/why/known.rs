@@ -23,7 +23,7 @@ use super::evidence::Evidence;
 use super::missed_epoch_start::without_cleaner;
 use super::missed_tombstone::with_tombstones_kept;
 use super::prevention::{
-    has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
+    has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections, with_group_rule,
     with_long_broker_timeouts, with_long_producer_timeouts, with_one_in_flight, with_ordered_journal,
     with_quorum_rule, with_rule, with_rule_reverted, with_transactions, without_controller_disk_wipes,
     without_steps, without_topic_deletion, written_back,
@@ -208,6 +208,26 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Coordinators,
         evidence: Evidence::Decision,
         without: |case| with_rule(case, "static-rejoin", "rebalances"),
+    },
+    Known {
+        name: "empty-group-expiry",
+        source: "KIP-848",
+        about: "The offsets of a consumer group expire offsets.retention.minutes after their commit, as soon as the \
+             group is empty. A group whose partition was idle for that long can lose its offset in a short restart.",
+        end: End::Never,
+        subject: Subject::Coordinators,
+        evidence: Evidence::Decision,
+        without: |case| with_group_rule(case, "empty-group-expiry", "after-members"),
+    },
+    Known {
+        name: "downgraded-group",
+        source: "KIP-848",
+        about: "A consumer group that becomes a classic group is stored as stable. If the coordinator changes before \
+             the members have rejoined, the partitions of the member that left have no consumer.",
+        end: End::Never,
+        subject: Subject::Coordinators,
+        evidence: Evidence::Decision,
+        without: |case| with_group_rule(case, "downgraded-group", "next-generation"),
     },
     Known {
         name: "isr-from-log",

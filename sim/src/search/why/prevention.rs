@@ -87,6 +87,11 @@ pub(super) fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<C
     if has_quorum(case) { with_rule(case, rule, value) } else { None }
 }
 
+/// Returns a copy of the test case with a known bug of consumer groups switched off, or `None` before Kafka 4.0.
+pub(super) fn with_group_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
+    if rules_of(case).group_coordinator.is_new() { with_rule(case, rule, value) } else { None }
+}
+
 /// Returns a copy of the test case in which no controller's disk is wiped.
 ///
 /// A wipe makes the controller fetch the whole metadata log again. Removing the wipe therefore also hides unrelated

@@ -55,6 +55,9 @@ pub(super) fn observe(
             report(&coordinator_loads::INFO, coordinator_loads::other_targets(earlier, now));
         }
     }
+    // Until the high watermark has caught up once, the committed state may be that of a former group of this name.
+    let committed =
+        committed.filter(|now| *now == newest || before.as_ref().is_some_and(|it| it.committed.is_some()));
     let newest = unchanged.unwrap_or_else(|| Arc::new(newest.clone()));
     let share =
         |now: &ConsumerGroup| if *now == *newest { Arc::clone(&newest) } else { Arc::new(now.clone()) };

@@ -206,6 +206,9 @@ pub(in crate::observers::checkers) struct GroupsSeen {
     coordinators: Arc<BTreeMap<i32, Coordinator>>,
     /// For each partition of `__consumer_offsets`: the last observed coordinator, and the version of its groups.
     observed: Arc<BTreeMap<i32, (Coordinator, u64)>>,
+    /// The partitions of `__consumer_offsets` whose latest coordinator had uncommitted writes when it was last
+    /// observed.
+    uncommitted: std::collections::BTreeSet<i32>,
     /// The (consumer group, partition) pairs whose committed offset may have changed in the last observed change of a
     /// `__consumer_offsets` partition.
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
@@ -284,6 +287,11 @@ impl GroupsSeen {
         }
         let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
         let log_end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
+        if is_newest && coordinator.has_uncommitted_writes(partition.partition) {
+            self.uncommitted.insert(partition.partition);
+        } else if is_newest {
+            self.uncommitted.remove(&partition.partition);
+        }
         let version = coordinator.groups_version();
         let last = Arc::make_mut(&mut self.observed).insert(partition.partition, (now, version));
         let recent =
@@ -319,6 +327,11 @@ impl GroupsSeen {
     /// change of a `__consumer_offsets` partition.
     pub(in crate::observers::checkers) fn changed_offsets(&self) -> &[(Arc<str>, TopicPartition)] {
         &self.changed_offsets
+    }
+
+    /// Returns whether the last observed coordinator of a partition had writes above the high watermark.
+    pub(in crate::observers::checkers) fn had_uncommitted_writes(&self, partition: i32) -> bool {
+        self.uncommitted.contains(&partition)
     }
 
     /// Returns all groups, sorted by name.

@@ -62,6 +62,11 @@ pub(in crate::observers::checkers) fn on_delivery(
         if !is_by_non_owner(seen, *partition, appended_at, &committer) {
             continue;
         }
+        // The response may have been delayed while the new owner committed the same offset again.
+        let is_older = seen.committed.get(partition).is_some_and(|(_, since)| *since < seen.since);
+        if is_older && seen.owners.contains_key(partition) {
+            continue;
+        }
         let Some(committed_log) = history.get(*partition) else { continue };
         let (consumer_name, group_name, generation) =
             (nodes.name(node), group.name(), group.generation_in_words());

@@ -17,14 +17,15 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(4, 0, 0),
     source: "KIP-848",
-    excused: "a target assignment is not checked while the group epoch is ahead of it, or before a heartbeat has \
-         noticed a change of the topics",
+    excused: "a target assignment is not checked while the group epoch is ahead of it, before a heartbeat has \
+         noticed a change of the topics, or before a new pattern is matched",
 };
 
 /// Returns what is wrong with the assignment of a consumer group.
 pub(in crate::observers::checkers) fn check(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
-    let is_current =
-        group.epoch == group.assignment_epoch && view.coordinator.has_compared_topics(view.name());
+    let is_current = group.epoch == group.assignment_epoch
+        && view.coordinator.has_compared_topics(view.name())
+        && group.has_matched_patterns();
     unsubscribed(view, group).or_else(|| is_current.then(|| in_target(view, group)).flatten())
 }
 

@@ -46,6 +46,9 @@ pub(in crate::observers::checkers) fn on_replica_changed(
         return;
     };
     let Some(log) = broker.replica(partition).map(|view| view.log) else { return };
+    // From 4.0 on, an offset is deleted only when the high watermark passes its tombstone, but a load reads the whole
+    // log.
+    let may_have_read_tombstones = groups.had_uncommitted_writes(partition.partition);
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
     {
         let group = taken_over.group(name);
@@ -54,6 +57,7 @@ pub(in crate::observers::checkers) fn on_replica_changed(
                 .and_then(|group| group.offsets.get(consumed_partition))
                 .map(|record| record.appended_at);
             if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset())
+                || known.is_none() && may_have_read_tombstones
                 || stored.is_replaced_in(log)
                 || history.is_being_deleted(consumed_partition.topic, context.nodes)
             {

@@ -31,8 +31,8 @@ pub(in crate::observers::checkers) fn out_of_order(group: &ConsumerGroup) -> Opt
 
 /// Returns which epoch has fallen between two committed states of a group.
 pub(in crate::observers::checkers) fn fallen(before: &ConsumerGroup, now: &ConsumerGroup) -> Option<String> {
-    // A group without members may have been deleted and created again in between.
-    if before.members.is_empty() {
+    // Unless a member has stayed, the group may have been deleted or replaced in between.
+    if !before.members.keys().any(|id| now.members.contains_key(id)) {
         return None;
     }
     let of_group = [

@@ -3,7 +3,7 @@
 //! The lost response may have had a new epoch. So the coordinator also accepts the member's previous epoch.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::memory::groups_seen::offsets_partition;
+use crate::observers::checkers::memory::groups_seen::{current, offsets_partition};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -37,6 +37,12 @@ pub(in crate::observers::checkers) fn on_delivery(
     else {
         return;
     };
+    // A delayed request of a static member to leave is another reason for the error.
+    let known =
+        current(context.nodes, own.group()).and_then(|group| group.consumer?.members.get(own.generation().0));
+    if known.is_some_and(|member| member.assignment.epoch < 0) {
+        return;
+    }
     let (name, group, epoch, at) = (context.nodes.name(node), own.group(), fenced.epoch, fenced.at.millis());
     context.find(&INFO, log, Offset(at as i64), || {
         vec![format!("group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single heartbeat had failed.")]

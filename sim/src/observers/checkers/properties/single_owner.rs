@@ -56,6 +56,10 @@ pub(in crate::observers::checkers) fn on_delivery(
         return;
     }
     for partition in own.assigned() {
+        // A consumer group owns partitions by topic id, so a member may still have a deleted topic of the same name.
+        if group.consumer.is_some() && history.deleted.get(*partition).is_some() {
+            continue;
+        }
         let owns = |member: &Member| member.membership.assigned().contains(partition);
         let Some((other, _)) = unfenced.iter().find(|(other, member)| *other != node && owns(member)) else {
             continue;
