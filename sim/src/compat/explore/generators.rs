@@ -2,6 +2,7 @@
 
 use super::profiles::{FaultKind, Profile, released_kinds, released_weights, working_weights};
 use super::questions::BaseCluster;
+use super::shape::Shape;
 use crate::compat::convert::{Convert, all_to_working, edit};
 use crate::compat::scenario::cluster::Cluster;
 use crate::compat::scenario::file::Scenario;
@@ -11,7 +12,7 @@ use crate::search::explore::budget::{self, Budget};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::faults::{self, About, FaultBuilder};
 use crate::search::explore::plan::{self, GeneratedPlan};
-use crate::search::explore::settings::{self, Shape};
+use crate::search::explore::settings;
 use crate::search::explore::trial::Question;
 use crate::search::explore::{bursts, heal, workload as traffic};
 use kafka::era::Era;
@@ -62,15 +63,15 @@ pub fn hash(plan: &Scenario) -> u64 {
 
 pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     let (cluster, shape) = settings::cluster(draws, era, profile.working());
-    (Cluster::from_working(cluster), shape)
+    (Cluster::from_working(cluster), Shape::of(shape))
 }
 
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
-    released_steps(traffic::workload(draws, shape, window, moments))
+    released_steps(traffic::workload(draws, &shape.working(), window, moments))
 }
 
 pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
-    Convert::from_working(heal::final_steps(draws, shape, &all_to_working(steps)))
+    Convert::from_working(heal::final_steps(draws, &shape.working(), &all_to_working(steps)))
 }
 
 pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
@@ -98,6 +99,7 @@ pub struct Bursts<'a> {
 impl Bursts<'_> {
     pub fn draw(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
         let Bursts { draws, shape, kinds, focus, victim, window } = *self;
+        let shape = &shape.working();
         let bursts = bursts::Bursts { draws, shape, kinds: &working_weights(kinds), focus, victim, window };
         released_steps(edit(had, |had| bursts.generate(number, budget, had)))
     }
@@ -116,6 +118,7 @@ pub struct Faults<'a> {
 impl Faults<'_> {
     pub fn draw(&self, ordinal: u32, budget: &mut Budget) -> (FaultKind, Vec<Planned>) {
         let Faults { draws, shape, kinds, moments, window, about } = *self;
+        let shape = &shape.working();
         let faults = faults::Faults { draws, shape, kinds: &working_weights(kinds), moments, window, about };
         let (kind, steps) = faults.generate(ordinal, budget);
         (released_kinds([kind]).next().expect("the kind is one of `self.kinds`"), released_steps(steps))
@@ -124,21 +127,25 @@ impl Faults<'_> {
 
 /// A builder that generates the steps of one fault.
 pub struct Drawing<'a> {
-    builder: FaultBuilder<'a>,
+    shape: &'a Shape,
+    draw: Draw,
+    name: String,
+    about: About,
     pub epochs: i32,
     pub planned: Vec<Planned>,
 }
 
 impl Drawing<'_> {
     pub fn new(shape: &Shape, draw: Draw, name: String, about: About) -> Drawing<'_> {
-        let builder = FaultBuilder::new(shape, draw, name, about);
-        Drawing { epochs: builder.epochs, builder, planned: Vec::new() }
+        Drawing { shape, draw, name, about, epochs: 1, planned: Vec::new() }
     }
 
     pub fn make(&mut self, kind: FaultKind, budget: &mut Budget) {
-        self.builder.epochs = self.epochs;
-        self.builder.make(kind.working(), budget);
-        self.epochs = self.builder.epochs;
-        self.planned.extend(released_steps(std::mem::take(&mut self.builder.planned)));
+        let shape = self.shape.working();
+        let mut builder = FaultBuilder::new(&shape, self.draw, self.name.clone(), self.about);
+        builder.epochs = self.epochs;
+        builder.make(kind.working(), budget);
+        (self.epochs, self.name) = (builder.epochs, builder.name);
+        self.planned.extend(released_steps(builder.planned));
     }
 }

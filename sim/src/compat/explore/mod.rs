@@ -5,6 +5,7 @@ mod profiles;
 mod questions;
 mod reports;
 mod results;
+mod shape;
 
 #[doc(hidden)]
 pub mod budget {
@@ -87,13 +88,15 @@ pub mod search {
 #[doc(hidden)]
 pub mod settings {
     pub use super::generators::cluster;
-    pub use crate::search::explore::settings::{CONSUMER, METADATA_AGE, Shape, broker};
+    pub use super::shape::Shape;
+    pub use crate::search::explore::settings::{CONSUMER, METADATA_AGE, broker};
 }
 
 #[doc(hidden)]
 pub mod settle {
     pub use super::generators::settle;
-    pub use crate::search::explore::heal::{LIVENESS, liveness};
+    pub use super::shape::liveness;
+    pub use crate::search::explore::heal::LIVENESS;
 }
 
 #[doc(hidden)]
@@ -106,5 +109,6 @@ pub mod trial {
 #[doc(hidden)]
 pub mod workload {
     pub use super::generators::{Planned, workload};
-    pub use crate::search::explore::workload::{batch, produce};
+    pub use super::shape::produce;
+    pub use crate::search::explore::workload::batch;
 }

@@ -25,7 +25,7 @@ pub struct Budget {
 impl Budget {
     /// Creates the limit on how many machines may lose data through faults in one run: `min.insync.replicas` minus one.
     /// If `beyond` is true, the limit is the number of brokers instead, which exceeds Kafka's durability guarantee.
-    pub fn new(shape: &Shape, beyond: bool) -> Budget {
+    pub(crate) fn of(shape: &Shape, beyond: bool) -> Budget {
         let most = if beyond { shape.brokers } else { shape.min_isr - 1 };
         Budget { most: most as usize, spent: BTreeSet::new() }
     }

@@ -87,7 +87,7 @@ pub(crate) struct FaultBuilder<'a> {
     pub(super) draw: Draw,
     /// The name that this fault gives to its `hold`, `delay` or `drop` step, which intercepts network messages. A later
     /// `release` step refers to this name to end the fault.
-    name: String,
+    pub name: String,
     about: About,
     /// How many times this fault increments the partition's leader epoch, assuming that no other fault interferes.
     pub epochs: i32,

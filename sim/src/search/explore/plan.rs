@@ -54,7 +54,7 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
         profile,
         base,
         mixes_in_retention: question.mixes_in_retention,
-        budget: Budget::new(&shape, beyond),
+        budget: Budget::of(&shape, beyond),
         cluster,
         shape,
         window,

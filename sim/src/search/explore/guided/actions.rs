@@ -317,7 +317,7 @@ impl Run<'_> {
     /// Returns the limit on further brokers that may lose data.
     fn budget(&self) -> Budget {
         let (shape, damaged) = (&self.root.shape, self.damaged());
-        let mut budget = Budget::new(shape, self.root.may_exceed_guarantee);
+        let mut budget = Budget::of(shape, self.root.may_exceed_guarantee);
         for id in (0..shape.brokers).filter(|id| damaged.contains(&broker(*id))) {
             budget.may_damage(id);
         }
