@@ -89,17 +89,9 @@ const MISSING: &[(&str, &[(i16, &str)])] = &[
     ),
 ];
 
-/// The features that enable an API, each with the key of that API.
-const FEATURES: &[(&str, i16)] = &[("share.version", 76), ("streams.version", 88)];
-
 /// Returns the name of an API that Trial does not offer, and the advice for the user.
 fn missing(key: i16) -> Option<(&'static str, &'static str)> {
     MISSING.iter().find_map(|(advice, apis)| Some((apis.iter().find(|(of, _)| *of == key)?.1, *advice)))
-}
-
-/// Returns whether a feature enables an API that Trial does not offer.
-pub(super) fn lacks_feature(name: &str) -> bool {
-    FEATURES.iter().any(|(feature, key)| *feature == name && missing(*key).is_some())
 }
 
 /// Returns the refusal of a request whose API a broker of `release` does not offer.

@@ -26,11 +26,6 @@ from session import PENDING, Cluster, Session, Stuck
 FAMILIES = [Topics, Configs, Operators, Produce, Idempotence, Fetch, Offsets, Groups, Transactions, Transactions2]
 # The families of Kafka 4.3 and later, and the first seed that selects them.
 NEWER_FAMILIES, FIRST_NEWER_SEED = [ConsumerGroups, MixedGroups], 1000
-FEATURE_APIS = {
-    "group.version": "ConsumerGroupHeartbeat",
-    "share.version": "ShareGroupHeartbeat",
-    "streams.version": "StreamsGroupHeartbeat",
-}
 ABSENT = "absent"
 Result = TypeVar("Result")
 
@@ -77,12 +72,6 @@ def compare(recorded: Any, got: Any, path: list[str]) -> Iterator[tuple[list[str
         yield path, recorded, got
 
 
-def is_of_missing_feature(path: list[str], cluster: Cluster) -> bool:
-    """Returns whether a path leads to the level of a feature that Trial shows as disabled, because it lacks its API."""
-    missing = (feature for feature, api in FEATURE_APIS.items() if api not in cluster.versions)
-    return "FinalizedFeatures" in path and any(feature in path for feature in missing)
-
-
 def replay(cluster: Cluster, sequence: Struct, messages: bool = False) -> list[Difference]:
     """Sends a sequence again, up to its first decisive difference."""
     session = Session(cluster)
@@ -95,7 +84,6 @@ def replay(cluster: Cluster, sequence: Struct, messages: bool = False) -> list[D
                 outcome = {"answer": f"stuck: {problem}"}
             recorded, got = {"released": {}, **step["outcome"]}, {"released": {}, **outcome}
             new = [Difference(index, step["api"], *each) for each in compare(recorded, got, [])]
-            new = [difference for difference in new if not is_of_missing_feature(difference.path, cluster)]
             if decisive := [difference for difference in new if difference.is_decisive()]:
                 return found + decisive
             found += [d for d in new if not d.is_message() or (messages and wording(d.recorded) != wording(d.got))]

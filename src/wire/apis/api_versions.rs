@@ -9,7 +9,7 @@ use crate::messages::ApiKey;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use crate::wire::{Refusal, unsupported};
+use crate::wire::Refusal;
 use std::ops::RangeInclusive;
 
 /// The first version in which a supported feature can have the minimum level 0 (KAFKA-17492).
@@ -59,9 +59,7 @@ fn respond(response: ApiVersionsResponse, context: &mut Context<'_>) -> Struct {
     let supported = supported
         .filter(|(_, levels)| *levels.start() > 0 || context.version >= HAS_LEVEL_ZERO)
         .map(|(name, levels)| fields! { Name: name, MinVersion: *levels.start(), MaxVersion: *levels.end() });
-    // A feature whose APIs are not offered is shown as disabled, because no client can use it.
-    let finalized = response.finalized_features.into_iter();
-    let finalized = finalized.filter(|(name, level)| *level > 0 && !unsupported::lacks_feature(name));
+    let finalized = response.finalized_features.into_iter().filter(|(_, level)| *level > 0);
     let finalized =
         finalized.map(|(name, level)| fields! { Name: name, MinVersionLevel: level, MaxVersionLevel: level });
     let of_znode =
