@@ -16,6 +16,7 @@ use crate::scenarios::cluster::JournalWord;
 use crate::scenarios::run::{Budget, Going};
 use crate::scenarios::words::Setting;
 use crate::simulation::World;
+use kafka::broker::Broker;
 use kafka::command::{Delivery, TransactionCall};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
@@ -24,6 +25,7 @@ use kafka::raft::client::RaftClient;
 use kafka::time::Time;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// What must be observed in a failing run to show that a known Kafka bug was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -65,6 +67,8 @@ pub(super) enum Evidence {
     OffsetsReused,
     /// Evidence of a known Kafka bug: in the failing run, a broker restarted with a batch that it had truncated.
     TruncationUndone,
+    /// Evidence of a known Kafka bug: in the failing run, a consumer group without members lost its committed offset.
+    OffsetExpired,
     /// Evidence of a known Kafka bug: the failing run violates the correctness property with this name. Violating that
     /// property is the bug's direct effect.
     Violation(&'static str),
@@ -83,6 +87,7 @@ impl Evidence {
             (Evidence::TombstoneMissed, "compacted-replicas-agree")
                 | (Evidence::RetriedBatchDeleted, "exactly-once-append")
                 | (Evidence::TruncationUndone, "epoch-monotone")
+                | (Evidence::OffsetExpired, "at-least-once")
         )
     }
 
@@ -121,6 +126,7 @@ impl Evidence {
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
             Evidence::OffsetsReused => offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => truncation_undone(&run, violation?.partition),
+            Evidence::OffsetExpired => offset_expired(&run, violation?.partition),
             Evidence::Violation(property) => {
                 let violations = case.watched(budget, &mut |_| true)?.result.violations;
                 violations.into_iter().find(|violation| violation.property == property)?.report.pop()
@@ -160,6 +166,27 @@ impl Run<'_> {
         let going = Going { budget: self.budget, count_notes: true, ..Going::default() };
         Some(self.case.go(going, &mut onlooker)?.result.world)
     }
+}
+
+fn offset_expired(run: &Run<'_>, partition: TopicPartition) -> Option<String> {
+    // The consumer groups that had no members but an offset after the previous event, each with its coordinator.
+    let mut empty = Vec::<(NodeId, Arc<str>)>::new();
+    run.first(|world| {
+        let has_expired = |(node, name): &(NodeId, Arc<str>)| {
+            world.nodes.broker(*node).map(Broker::groups).is_some_and(|groups| {
+                groups.coordinates(groups.partition_of(name))
+                    && groups.group(name).is_none_or(|group| !group.offsets.contains_key(&partition))
+            })
+        };
+        let expired = empty.drain(..).find(has_expired);
+        for (node, groups) in world.nodes.brokers().map(|(node, broker)| (node, broker.groups())) {
+            let is_empty = |name: &str| groups.committed_consumer_group(name).is_some_and(|it| it.members.is_empty());
+            let with_offset = groups.groups().filter(|it| it.offsets.contains_key(&partition) && is_empty(&it.name));
+            empty.extend(with_offset.map(|group| (node, group.name.clone())));
+        }
+        let millis = world.now().millis();
+        expired.map(|(_, name)| format!("Group {name} had no members, and lost its offset of {partition} at {millis} ms."))
+    })
 }
 
 fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Time) -> Option<String> {

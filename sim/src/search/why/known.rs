@@ -216,7 +216,7 @@ pub const KNOWN: &[Known] = &[
              group is empty. A group whose partition was idle for that long can lose its offset in a short restart.",
         end: End::Never,
         subject: Subject::Coordinators,
-        evidence: Evidence::Decision,
+        evidence: Evidence::OffsetExpired,
         without: |case| with_group_rule(case, "empty-group-expiry", "after-members"),
     },
     Known {
