@@ -282,10 +282,20 @@ errors! {
     pub MISMATCHED_ENDPOINT_TYPE = 114, retriable: false, metadata: false;
     /// The request names an unknown type of listener (KIP-919).
     pub UNSUPPORTED_ENDPOINT_TYPE = 115, retriable: false, metadata: false;
+    /// The member of a share group does not hold a record that it acknowledges.
+    pub INVALID_RECORD_STATE = 121, retriable: false, metadata: false;
+    /// The broker has no share session of this member.
+    pub SHARE_SESSION_NOT_FOUND = 122, retriable: true, metadata: false;
+    /// The request does not have the next epoch of its share session.
+    pub INVALID_SHARE_SESSION_EPOCH = 123, retriable: true, metadata: false;
+    /// The state of the share-partition has been initialized again.
+    pub FENCED_STATE_EPOCH = 124, retriable: false, metadata: false;
     /// The pattern in the request is not a valid regular expression.
     pub INVALID_REGULAR_EXPRESSION = 128, retriable: false, metadata: false;
     /// The client's metadata is out of date, and the client must connect to its bootstrap servers again.
     pub REBOOTSTRAP_REQUIRED = 129, retriable: false, metadata: false;
+    /// The broker has `group.share.max.share.sessions` share sessions.
+    pub SHARE_SESSION_LIMIT_REACHED = 133, retriable: true, metadata: false;
 }
 
 impl KafkaError {

@@ -88,6 +88,8 @@ mod quota;
 pub mod raft;
 #[doc(hidden)]
 pub mod rules;
+#[doc(hidden)]
+pub mod share;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod time;

@@ -19,6 +19,8 @@
 /** @typedef {{ group: string, partitions: string[] }} Owns */
 /** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
 /** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
+/** @typedef {[first: number, last: number, state: string, count: number, holder: string | null]} InFlightRange */
+/** @typedef {{ group: string, partition: string, leaders: { node: number, window: Changes<{ start: number, end: number, records: InFlightRange[] } | null> }[] }} SharePartition */
 /** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
 /** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
 /** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */
@@ -62,6 +64,7 @@
  * @property {Changes<{ kind: string, node: number, about: string, ends_us: number, length_us: number }[]>} timers
  * @property {Group[]} groups
  * @property {Consumer[]} consumers
+ * @property {SharePartition[]} shares
  * @property {Transaction[]} transactions
  * @property {{ node: number, state: Changes<QuorumState>, offsets: Changes<[end: number, highWatermark: number | null, applied: number]> }[]} quorum
  * @property {{ node: number, state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null> }[]} load
@@ -74,7 +77,7 @@
 /** The newest version of the trace format that this page can read. */
 export const FORMAT = 1;
 /** The lists that the traces of Trial 0.1.0 lack. */
-const NEWER_LISTS = ["violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "transactions", "quorum", "load"];
+const NEWER_LISTS = ["violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "shares", "transactions", "quorum", "load"];
 /** Bit flags in the `marks` field of a message. */
 export const IDLE = 1;
 export const HELD = 2;

@@ -4,6 +4,7 @@ import { grouped } from "./dom.js";
 import { copiesOf, isCleanup } from "./records.js";
 import { clusterView } from "./cluster.js";
 import { groupView } from "./groups.js";
+import { shareView } from "./shares.js";
 import { transactionView } from "./transactions.js";
 import { quorumView } from "./quorum.js";
 import { storageView } from "./storage.js";
@@ -22,6 +23,7 @@ import { loadView } from "./load.js";
 export const VIEWS = [
   { name: "Cluster", render: clusterView, exists: () => true },
   { name: "Groups", render: groupView, exists: ({ groups }) => groups.length > 0, explains: ({ scope }) => scope === "groups" },
+  { name: "Shares", render: shareView, exists: ({ shares }) => shares.length > 0, explains: ({ property }) => property.startsWith("share-") },
   { name: "Transactions", render: transactionView, exists: ({ transactions }) => transactions.length > 0, explains: ({ scope }) => scope === "transactions" },
   { name: "Quorum", render: quorumView, exists: ({ quorum }) => quorum.length > 0, explains: ({ scope }) => scope === "quorum" },
   { name: "Log", render: storageView, exists: ({ partitions }) => partitions.some(({ batches }) => batches), explains: ({ property }) => ["retention-allows", "compaction-keeps-latest", "compacted-replicas-agree", "restart-keeps"].includes(property) },
@@ -29,9 +31,10 @@ export const VIEWS = [
 ];
 
 /** Returns the name of the view for the most specific thing that happens in a run. @param {Trace} trace */
-function subjectOf({ load, metrics, partitions, transactions, groups, quorum, violations, faults, nodes }) {
+function subjectOf({ load, metrics, partitions, transactions, groups, shares, quorum, violations, faults, nodes }) {
   const replicas = partitions.flatMap((partition) => partition.replicas.map((replica) => ({ replica, copies: copiesOf(partition, replica) })));
   const isThrottled = Object.values(metrics).some((own) => ["produce", "fetch"].some((api) => own[`${api}-throttle-time-max`]?.some(([, time]) => time)));
+  if (shares.length > 0) return "Shares";
   if (replicas.some(({ copies }) => copies.some((copy) => isCleanup(copy) || copy.removal === "restart"))) return "Log";
   if (violations.some(({ property }) => ["acked-durable", "candidate-completeness", "leader-completeness", "log-matching"].includes(property))) return "Cluster";
   if (load.length > 0 || isThrottled) return "Load";

@@ -16,10 +16,12 @@ use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId};
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
 use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
+use crate::messages::complete_incremental_alter_configs::ConfigOperation;
 use crate::messages::create_partitions::CreatePartitionsRequest;
 use crate::messages::create_topics::CreateTopicsRequest;
 use crate::messages::delete_topics::DeleteTopicsRequest;
 use crate::messages::elect_leaders::ElectLeadersRequest;
+use crate::messages::group_configs::AlterGroupConfigsRequest;
 use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
 use crate::messages::list_partition_reassignments::{ListPartitionReassignmentsRequest, OngoingReassignment};
 use crate::messages::metadata::MetadataRequest;
@@ -81,6 +83,14 @@ impl ControllerRequest {
             NodeCommand::DeleteTopic(topic) => DeleteTopicsRequest { topic }.into(),
             NodeCommand::AlterTopicConfig { topic, settings } => {
                 IncrementalAlterConfigsRequest { resource: ConfigResource::Topic(topic), settings }.into()
+            }
+            NodeCommand::AlterGroupConfig { group, settings } => {
+                let operation = |(name, value): (String, Option<String>)| {
+                    (name, value.map_or(ConfigOperation::Delete, ConfigOperation::Set))
+                };
+                let operations = settings.into_iter().map(operation).collect();
+                AlterGroupConfigsRequest { group, operations, deletes_others: false, validate_only: false }
+                    .into()
             }
             NodeCommand::AlterBrokerConfig { broker, settings } => {
                 if let Some((_, node)) = broker {

@@ -11,11 +11,12 @@ use super::Broker;
 use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::coordinator::Requester;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::NodeId;
 use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::describe_acls::DescribeAclsResponse;
 use crate::messages::sasl_handshake::SaslHandshakeResponse;
+use crate::messages::share_group_describe::ShareGroupDescribeResponse;
 use crate::messages::{Form, Request, Response};
 
 use crate::metadata::features;
@@ -193,6 +194,48 @@ impl Broker {
                 data.group_coordinator().on_delete_group(context.requester(), &request.group, env);
             }
             (Request::OffsetDelete(request), _) => data.on_offset_delete(context, &request, env),
+
+            // Requests of share groups.
+            (Request::ShareFetch(request), _) => data.on_share_fetch(context, &request, env),
+            (Request::ShareAcknowledge(request), _) => data.on_share_acknowledge(context, &request, env),
+            (Request::DescribeShareGroupOffsets(request), _) => {
+                data.on_describe_share_offsets(reply_to, request, env)
+            }
+            (Request::ShareGroupDescribe(request), _) => {
+                let group = match data.has_share_groups() {
+                    true => data.group_coordinator().describe_share_group(&request.group),
+                    false => Err(ErrorCode::UNSUPPORTED_VERSION),
+                };
+                env.reply(reply_to, ShareGroupDescribeResponse { group }.into());
+            }
+            (
+                request @ (Request::ShareGroupHeartbeat(_)
+                | Request::AlterShareGroupOffsets(_)
+                | Request::DeleteShareGroupOffsets(_)),
+                _,
+            ) if !data.has_share_groups() => {
+                env.reply(
+                    reply_to,
+                    crate::group::refusal(request.api(), version, ErrorCode::UNSUPPORTED_VERSION),
+                );
+            }
+            (Request::ShareGroupHeartbeat(request), _) => {
+                data.group_coordinator().on_share_heartbeat(context.requester(), &request, env)
+            }
+            (Request::AlterShareGroupOffsets(request), _) => {
+                data.group_coordinator().on_alter_share_offsets(context.requester(), &request, env)
+            }
+            (Request::DeleteShareGroupOffsets(request), _) => {
+                data.group_coordinator().on_delete_share_offsets(context.requester(), &request, env)
+            }
+            (
+                request @ (Request::InitializeShareGroupState(_)
+                | Request::ReadShareGroupState(_)
+                | Request::WriteShareGroupState(_)
+                | Request::DeleteShareGroupState(_)
+                | Request::ReadShareGroupStateSummary(_)),
+                _,
+            ) => data.on_state_request(reply_to, &request, env),
 
             // Requests of idempotent and transactional producers.
             (Request::InitProducerId(request), _) => data.on_init_producer_id(context, request, env),

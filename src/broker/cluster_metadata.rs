@@ -111,6 +111,9 @@ impl Broker {
         match topic.name() {
             OFFSETS_TOPIC => Some(InternalTopic::Offsets),
             TRANSACTION_STATE_TOPIC if has_transactions() => Some(InternalTopic::TransactionState),
+            crate::share::SHARE_STATE_TOPIC if self.data.has_share_groups() => {
+                Some(InternalTopic::ShareState)
+            }
             _ => None,
         }
     }

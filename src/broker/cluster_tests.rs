@@ -11,6 +11,7 @@ mod operators;
 mod producer_recovery;
 mod refusals;
 mod requests;
+mod share_groups;
 mod topics;
 mod transactions;
 

@@ -3,10 +3,60 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::coordinator::{BYTES_PER_STEP, End, Load, SMALL_PARTITION, Store};
-use crate::ids::{Offset, TopicPartition};
+use crate::ids::{Offset, Topic, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::node::Env;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+
+/// The batches that a coordinator of Kafka 4.0 or later has appended, and that are not committed yet.
+#[derive(Clone, Debug)]
+pub(super) struct AppendedBatches {
+    topic: Topic,
+    /// The ticket and the offsets of the batches of each partition, oldest first.
+    batches: BTreeMap<i32, VecDeque<(u64, Range<Offset>)>>,
+}
+
+impl AppendedBatches {
+    pub fn new(topic: Topic) -> AppendedBatches {
+        AppendedBatches { topic, batches: BTreeMap::new() }
+    }
+
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.batches.is_empty()
+    }
+
+    pub fn add(&mut self, partition: i32, ticket: u64, offsets: Range<Offset>) {
+        self.batches.entry(partition).or_default().push_back((ticket, offsets));
+    }
+
+    /// Forgets the batches of a partition that the broker no longer leads.
+    pub fn forget(&mut self, partition: i32) {
+        self.batches.remove(&partition);
+    }
+
+    /// Removes and returns a batch that the high watermark has passed. An injected bug `ignores_replication`.
+    pub fn pop_committed(
+        &mut self,
+        replicas: &ReplicaManager,
+        ignores_replication: bool,
+    ) -> Option<(u64, Range<Offset>)> {
+        let (&number, batches) = self.batches.iter_mut().find(|(number, batches)| {
+            let led = replicas
+                .partition(TopicPartition { topic: self.topic, partition: **number })
+                .filter(|it| it.is_leader());
+            led.is_some_and(|replica| replica.high_watermark >= batches[0].1.end || ignores_replication)
+        })?;
+        let committed = batches.pop_front();
+        if batches.is_empty() {
+            self.batches.remove(&number);
+        }
+        committed
+    }
+}
 
 impl DataPlane {
     /// Reads the next part of a coordinator's state from `tp`, a partition of the coordinator's internal topic. The

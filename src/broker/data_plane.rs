@@ -84,6 +84,10 @@ pub struct DataPlane {
     pub(in crate::broker) transactions: Option<Box<Transactions>>,
     /// The cluster's level of `transaction.version` (KIP-890).
     pub(in crate::broker) transaction_version: i16,
+    /// The state for share groups. Created on first use.
+    pub(in crate::broker) shares: Option<Box<super::share::Shares>>,
+    /// The cluster's level of `share.version`.
+    pub(in crate::broker) share_version: i16,
     /// An internal topic that a request needed but that does not exist yet.
     pub(in crate::broker) missing_topic: Option<InternalTopic>,
     /// Whether the broker is shutting down. It then starts no new fetchers.
@@ -101,6 +105,8 @@ impl DataPlane {
             producer_ids: ProducerIds::default(),
             transactions: None,
             transaction_version: 0,
+            shares: None,
+            share_version: 0,
             missing_topic: None,
             is_shutting_down: false,
             config,
@@ -355,6 +361,7 @@ impl DataPlane {
             self.fetchers.deadline(),
             self.groups_deadline(),
             self.transactions_deadline(),
+            self.shares_deadline(),
             self.replicas.client_quotas.as_ref().and_then(|quotas| quotas.deadline()),
             ids,
         ])

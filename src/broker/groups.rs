@@ -18,6 +18,7 @@
 //! In Kafka: `KafkaApis`, and the calls from `GroupMetadataManager` to `ReplicaManager`.
 
 use crate::broker::apis::RequestContext;
+use crate::broker::coordinator_log::AppendedBatches;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::Owner;
 use crate::command::Placement;
@@ -31,9 +32,10 @@ use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest}
 use crate::messages::offset_delete::OffsetDeleteRequest;
 use crate::messages::offset_fetch::OffsetFetchRequest;
 use crate::node::Env;
+use crate::share::{SHARE_STATE_TOPIC, SharePartitionKey};
 use crate::time::Time;
 use crate::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
 
@@ -47,6 +49,8 @@ pub enum InternalTopic {
     Offsets,
     /// `__transaction_state`, which stores the state of transactions.
     TransactionState,
+    /// `__share_group_state`, which stores the state of share-partitions.
+    ShareState,
 }
 
 /// The group coordinator, together with the cached time of its next timeout. That time is needed after every event that
@@ -57,9 +61,7 @@ pub(super) struct Groups {
     deadline: Option<Time>,
     /// Whether the field `deadline`, which caches the time of the group coordinator's next timeout, is up to date.
     is_deadline_cached: bool,
-    /// For each partition of `__consumer_offsets`: the ticket and the offsets of the new coordinator's batches that are
-    /// not committed yet, oldest first.
-    uncommitted: BTreeMap<i32, VecDeque<(u64, Range<Offset>)>>,
+    uncommitted: AppendedBatches,
     /// The version of the metadata cache whose topics the coordinator has.
     metadata_version: u64,
     /// The last offset of the metadata log that the broker has read.
@@ -70,10 +72,10 @@ impl Groups {
     /// Wraps a group coordinator. The time of its next timeout is not cached yet.
     pub(super) fn new(coordinator: GroupCoordinator) -> Groups {
         Groups {
+            uncommitted: AppendedBatches::new(coordinator.topic()),
             coordinator: Arc::new(coordinator),
             deadline: None,
             is_deadline_cached: false,
-            uncommitted: BTreeMap::new(),
             metadata_version: 0,
             metadata_offset: Offset::ZERO,
         }
@@ -90,6 +92,11 @@ impl Groups {
         if self.cluster() != (group_version > 0, &settings) {
             self.make_mut().set_cluster(group_version > 0, settings);
         }
+    }
+
+    /// Takes the coordinator's calls for share coordinators.
+    pub(super) fn take_state_work(&mut self) -> Vec<crate::group::share::StateWork> {
+        if self.has_state_work() { self.make_mut().take_state_work() } else { Vec::new() }
     }
 
     /// Recomputes the cached time of the group coordinator's next timeout, if the coordinator was modified. Called
@@ -207,6 +214,12 @@ impl DataPlane {
                 let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.key));
                 (InternalTopic::Offsets, TopicPartition { topic, partition })
             }
+            CoordinatorType::Share => {
+                let key = SharePartitionKey::parse(&request.key).ok_or(KafkaError::InvalidRequest)?;
+                let count = self.replicas.metadata.partitions_of(Topic::new(SHARE_STATE_TOPIC)).unwrap_or(1);
+                let number = crate::coordinator::partition_for(&key.coordinator_key(), count);
+                (InternalTopic::ShareState, TopicPartition::new(SHARE_STATE_TOPIC, number))
+            }
             CoordinatorType::Transaction => {
                 let coordinator = &self.with_transactions().coordinator;
                 (InternalTopic::TransactionState, coordinator.partition_of(&request.key))
@@ -248,6 +261,22 @@ impl DataPlane {
                 let topic = Topic::new(TRANSACTION_STATE_TOPIC);
                 (topic, config.log_partitions, config.log_replication_factor, settings)
             }
+            InternalTopic::ShareState => {
+                let config = &config.share;
+                let settings = vec![
+                    ("cleanup.policy", "delete".to_owned()),
+                    ("compression.type", "producer".to_owned()),
+                    ("min.insync.replicas", config.state_min_isr.to_string()),
+                    ("retention.ms", "-1".to_owned()),
+                    self.segment_setting(config.state_segment_bytes),
+                ];
+                (
+                    Topic::new(SHARE_STATE_TOPIC),
+                    config.state_partitions,
+                    config.state_replication_factor,
+                    settings,
+                )
+            }
         };
         let replication_factor = self.era.rules.offsets_topic.replication_factor(alive, wanted)?;
         let placement = Placement::Counted { partitions, replication_factor };
@@ -273,9 +302,14 @@ impl DataPlane {
         leads: Option<LeaderEpoch>,
         env: &mut Env<'_>,
     ) {
+        if leads.is_none() {
+            self.stop_sharing(partition, env);
+        }
         if partition.topic != self.groups.topic() {
-            if partition.topic.name() == TRANSACTION_STATE_TOPIC {
-                self.on_transaction_leadership(partition, leads, env);
+            match partition.topic.name() {
+                TRANSACTION_STATE_TOPIC => self.on_transaction_leadership(partition, leads, env),
+                SHARE_STATE_TOPIC => self.on_state_leadership(partition.partition, leads.is_some(), env),
+                _ => {}
             }
             return;
         }
@@ -284,7 +318,7 @@ impl DataPlane {
             return self.groups.make_mut().on_election(partition.partition, env.now);
         }
         let is_deleted = self.replicas.partition(partition).is_none_or(|replica| !replica.hosted);
-        self.groups.uncommitted.remove(&partition.partition);
+        self.groups.uncommitted.forget(partition.partition);
         self.groups.make_mut().resign(partition.partition, is_deleted, env);
     }
 
@@ -315,8 +349,8 @@ impl DataPlane {
             };
             let high_watermark =
                 self.replicas.partition(partition).map_or(Offset::ZERO, |replica| replica.high_watermark);
-            for batch in self.group_coordinator().finish_load(*load, end, high_watermark, env) {
-                self.groups.uncommitted.entry(partition.partition).or_default().push_back(batch);
+            for (ticket, offsets) in self.group_coordinator().finish_load(*load, end, high_watermark, env) {
+                self.await_commit(partition, ticket, offsets);
             }
             env.mark(partition);
         }
@@ -338,9 +372,12 @@ impl DataPlane {
 
     /// Appends the batches of the coordinator of Kafka 4.0 and later, and tells it which are committed.
     pub(super) fn serve_shards(&mut self, env: &mut Env<'_>) {
+        let responds_at_once = self.era.rules.planted_in_groups.responds_before_replication();
         loop {
-            if let Some((ticket, base)) = self.pop_committed() {
-                self.groups.make_mut().on_stored(ticket, Ok(base), env);
+            if let Some((ticket, offsets)) =
+                self.groups.uncommitted.pop_committed(&self.replicas, responds_at_once)
+            {
+                self.groups.make_mut().on_stored(ticket, Ok(offsets.start), env);
             } else if self.groups.has_marker_results() {
                 for (id, result) in self.groups.make_mut().take_marker_results() {
                     self.on_offsets_marker_completed(id, result, env);
@@ -366,25 +403,7 @@ impl DataPlane {
 
     /// Tells the coordinator when the high watermark has passed its batch with this ticket.
     pub(super) fn await_commit(&mut self, partition: TopicPartition, ticket: u64, offsets: Range<Offset>) {
-        self.groups.uncommitted.entry(partition.partition).or_default().push_back((ticket, offsets));
-    }
-
-    /// Removes a batch that the high watermark has passed. Returns its ticket and its base offset.
-    fn pop_committed(&mut self) -> Option<(u64, Offset)> {
-        let (topic, responds_at_once) =
-            (self.groups.topic(), self.era.rules.planted_in_groups.responds_before_replication());
-        let (number, batches) = self.groups.uncommitted.iter_mut().find(|(number, batches)| {
-            let led = self
-                .replicas
-                .partition(TopicPartition { topic, partition: **number })
-                .filter(|it| it.is_leader());
-            led.is_some_and(|replica| replica.high_watermark >= batches[0].1.end || responds_at_once)
-        })?;
-        let (number, (ticket, offsets)) = (*number, batches.pop_front()?);
-        if batches.is_empty() {
-            self.groups.uncommitted.remove(&number);
-        }
-        Some((ticket, offsets.start))
+        self.groups.uncommitted.add(partition.partition, ticket, offsets);
     }
 
     fn store_for_groups(&mut self, env: &mut Env<'_>) {

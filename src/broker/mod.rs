@@ -33,6 +33,7 @@ mod phases;
 mod produce_checks;
 #[doc(hidden)]
 pub mod replica;
+mod share;
 mod threads;
 mod transactions;
 mod txn_markers;
@@ -445,6 +446,7 @@ impl Broker {
             Channel::TxnMarkers | Channel::AddPartitionsToTxn => {
                 self.data.on_transaction_channel(to, channel, event, env);
             }
+            Channel::Coordinator => self.data.on_persister_input(Input::Channel { to, channel, event }, env),
             Channel::Fetcher(id) => {
                 self.data.fetchers.on_channel(to, id, event, &mut self.data.replicas, env);
             }
@@ -454,6 +456,7 @@ impl Broker {
 
     fn on_answer(&mut self, call: CallId, answer: Result<Response, Disconnected>, env: &mut Env<'_>) {
         match Component::of(call) {
+            Component::SharePersister => self.data.on_persister_input(Input::Answer { call, answer }, env),
             Component::Transactions => self.data.on_transaction_answer(call, answer, env),
             Component::Fetchers if matches!(answer, Ok(Response::ListOffsets(_))) => {
                 self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env);
@@ -478,6 +481,9 @@ impl Broker {
         // The control plane may have changed the ISR or the leadership of a partition of `__consumer_offsets`.
         if self.data.groups.is_new() {
             self.data.serve_groups(env);
+            if self.data.shares.is_some() || self.data.groups.has_state_work() {
+                self.serve_shares(env);
+            }
         }
         self.data.groups.refresh_deadline();
         self.throttle_responses(env);
@@ -487,6 +493,7 @@ impl Broker {
 
 impl Node for Broker {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
+        self.data.forget_share_changes();
         match input {
             Input::Request { reply_to, from, version, request } => {
                 self.on_request(RequestContext { reply_to, from, version }, request, env);
@@ -510,15 +517,15 @@ impl Node for Broker {
             }
             Input::Channel { to, channel, event } => self.on_channel(to, channel, event, env),
             Input::Pushed { event, .. } => self.control.on_pushed(event, &mut self.data, env),
-            // A client has disconnected, which needs no action. Its delayed requests still complete, but their
-            // responses are dropped.
-            Input::PeerGone { .. } => {}
+            // Only a share session ends with its connection. Delayed requests still complete, without a response.
+            Input::PeerGone { connection } => self.data.on_peer_gone(connection),
             Input::Command(command) => return self.step_command(command.into(), env),
         }
         self.end_step(env);
     }
 
     fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        self.data.forget_share_changes();
         match command {
             NodeCommand::ShutDown => self.control.start_shutdown(&mut self.data, env),
             NodeCommand::ExpireSession(node) => self.control.expire_session(node, env),

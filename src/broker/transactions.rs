@@ -17,7 +17,7 @@ use crate::broker::replica::produce::Owner;
 use crate::broker::txn_markers::MarkerAppends;
 use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
-use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Readiness};
+use crate::client::{NetworkClient, Readiness};
 use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -37,9 +37,6 @@ use crate::transaction::markers::{Leads, Told};
 use crate::transaction::producer_ids::{ProducerIds, Wanted};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// How long a broker waits before it connects to a peer again.
-const RECONNECT: Micros = Micros::from_millis(50);
 
 /// The default of `transaction.state.log.load.buffer.size`.
 const LOAD_BUFFER: u32 = 5 << 20;
@@ -77,20 +74,9 @@ pub(super) struct Transactions {
 
 impl Transactions {
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>) -> Transactions {
-        let back_off = ExponentialBackoff::new(RECONNECT, RECONNECT);
-        let settings = ClientSettings {
-            request_timeout: config.request_timeout,
-            reconnect: back_off,
-            retry: back_off,
-            metadata_max_age: Micros(u64::MAX),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
-        };
         Transactions {
             coordinator: TransactionCoordinator::new(config, era),
-            network: NetworkClient::new((**era).clone(), settings, Vec::new())
-                .of_part(Component::Transactions.number()),
+            network: NetworkClient::between_brokers(config, era, Component::Transactions),
             sent: Vec::new(),
             retry_at: Time::NEVER,
             refusing: BTreeMap::new(),

@@ -30,7 +30,8 @@ use super::Awaited;
 use super::backoff::ExponentialBackoff;
 use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
 use super::metadata::Metadata;
-use crate::config::{ConsumerConfig, ProducerConfig};
+use crate::common::Component;
+use crate::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use crate::era::{Era, Release};
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::{ApiKey, Request, Response};
@@ -133,8 +134,8 @@ enum Loss {
     TimedOut,
     /// The client has closed the connection after `connections.max.idle.ms`.
     Idle,
-    /// The client has closed the connection in order to rebootstrap.
-    Rebootstrap,
+    /// The client has closed the connection in order to rebootstrap, or to stop.
+    OnPurpose,
 }
 
 /// A client's connections, in-flight requests and metadata (`NetworkClient`).
@@ -185,6 +186,39 @@ impl NetworkClient {
             calls: 0,
             lost: VecDeque::new(),
         }
+    }
+
+    /// Creates the client with which a component of a broker sends requests to other brokers, one at a time.
+    pub(crate) fn between_brokers(config: &BrokerConfig, era: &Era, component: Component) -> NetworkClient {
+        const RECONNECT: Micros = Micros::from_millis(50);
+        let back_off = ExponentialBackoff::new(RECONNECT, RECONNECT);
+        let settings = ClientSettings {
+            request_timeout: config.request_timeout,
+            reconnect: back_off,
+            retry: back_off,
+            metadata_max_age: Micros(u64::MAX),
+            connection_setup: None,
+            max_in_flight: 1,
+            rebootstraps: false,
+        };
+        NetworkClient::new(era.clone(), settings, Vec::new()).of_part(component.number())
+    }
+
+    /// Returns how long to wait after this many failures in a row (`retry.backoff.ms`).
+    pub(crate) fn retry_backoff(&self, failures: u32, env: &mut Env<'_>) -> Micros {
+        self.settings.retry.wait(failures, env.entropy)
+    }
+
+    /// Closes all connections, and forgets their requests.
+    pub(crate) fn close_all(&mut self, env: &mut Env<'_>) {
+        for index in 0..self.connections.len() {
+            if self.connections[index].is_open() {
+                let Route { node: to, channel } = self.connections[index].route;
+                env.push(Effect::Disconnect { to, channel });
+                self.on_disconnect(index, Loss::OnPurpose, env);
+            }
+        }
+        self.lost.clear();
     }
 
     /// Sets the number that this network client includes in its request ids (`CallId`). A node can have several network
@@ -500,7 +534,7 @@ impl NetworkClient {
             connection.setup_failures += 1;
         } else if loss == Loss::Idle {
             env.note(|| Note::Client(ClientNote::IdleConnectionClosed { node }));
-        } else if loss != Loss::Rebootstrap {
+        } else if loss != Loss::OnPurpose {
             env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out }));
         }
         let held_up_metadata =

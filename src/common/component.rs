@@ -21,6 +21,8 @@ pub(crate) enum Component {
     /// The broker component that sends transaction markers to partition leaders, and transaction verification requests
     /// to coordinators.
     Transactions = 7,
+    /// The broker component that sends requests to share coordinators.
+    SharePersister = 8,
 }
 
 impl Component {
@@ -35,6 +37,7 @@ impl Component {
             5 => Component::Raft,
             6 => Component::KRaftControllerChannels,
             7 => Component::Transactions,
+            8 => Component::SharePersister,
             part => unreachable!("a broker has no component {part}"),
         }
     }

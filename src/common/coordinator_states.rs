@@ -88,4 +88,6 @@ pub enum EpochReason {
     Pattern,
     /// Most members prefer another assignor.
     Assignor,
+    /// Partitions of a share group have been initialized.
+    Initialized,
 }

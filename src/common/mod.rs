@@ -15,6 +15,8 @@ pub(crate) mod node_command;
 pub(crate) mod operator_error;
 mod quorum;
 pub mod rebalance_event;
+#[doc(hidden)]
+pub mod share;
 pub mod topic_pattern;
 pub mod znode;
 
@@ -23,5 +25,5 @@ pub use assignor::{Assignor, CustomAssignment, CustomAssignor};
 pub(crate) use component::Component;
 pub use controller_states::{PartitionState, ReplicaState};
 pub use coordinator_states::{EpochReason, Reason, TransactionState};
-pub use internal_topics::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC, is_internal};
+pub use internal_topics::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_STATE_TOPIC, is_internal};
 pub use quorum::{OffsetAndEpoch, QuorumConfig, Voter};

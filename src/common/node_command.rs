@@ -61,6 +61,15 @@ pub enum NodeCommand {
     /// Consumer: replace the behaviour of its application. The new behaviour also applies to records that `poll` has
     /// returned but that the application has not started to process.
     SetApplication(Arc<ApplicationBehaviour>),
+    /// Consumer: join a share group, or call a method of the share consumer.
+    Share(super::share::ShareCommand),
+    /// Admin tool: change the settings of a group. `None` removes a setting.
+    AlterGroupConfig {
+        /// The group id.
+        group: Arc<str>,
+        /// The new values, by setting name.
+        settings: BTreeMap<String, Option<String>>,
+    },
     /// Broker: restart the session of a member of a consumer group, as a heartbeat does, and change nothing else.
     RenewSession {
         /// The group id.

@@ -118,6 +118,8 @@ pub struct BrokerConfig {
     pub group_initial_rebalance_delay: Option<Micros>,
     /// The settings of the group coordinator of Kafka 4.0 and later.
     pub groups: super::CoordinatorConfig,
+    /// The settings for share groups.
+    pub share: super::ShareConfig,
     /// The broker setting `group.min.session.timeout.ms`.
     pub group_min_session_timeout: Micros,
     /// The broker setting `group.max.session.timeout.ms`.
@@ -225,6 +227,7 @@ settings! {
         quorum_timeouts: QuorumTimeouts::of_broker(values)?,
         transactions: TransactionConfig::of_broker(values)?,
         groups: super::CoordinatorConfig::of_broker(values)?,
+        share: super::ShareConfig::of_broker(values)?,
         log_dirs: LogDirsConfig::of_broker(values)?,
         cleaner: CleanerConfig::of_broker(values)?,
         threads: ThreadConfig::of_broker(values)?,
@@ -247,6 +250,8 @@ pub(super) fn effective() -> impl Iterator<Item = &'static str> {
         .chain(BROKER_SETTINGS)
         .chain(super::cleaner::CLEANER_SETTINGS)
         .chain(super::group::GROUP_SETTINGS)
+        .chain(super::share::SHARE_SETTINGS)
+        .chain(super::share::BOUNDED.as_flattened())
         .chain(LogDirsConfig::SETTINGS)
         .chain(super::quorum::QUORUM_SETTINGS)
         .chain(super::quota::QUOTA_SETTINGS)

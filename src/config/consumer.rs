@@ -49,6 +49,10 @@ pub struct ConsumerConfig {
     pub client_rack: Option<Arc<str>>,
     /// The consumer setting `isolation.level`.
     pub isolation: IsolationLevel,
+    /// Whether `share.acknowledgement.mode` is `explicit`.
+    pub acknowledges_explicitly: bool,
+    /// Whether `share.acquire.mode` is `record_limit`.
+    pub has_record_limit: bool,
     /// The settings that apply when the consumer is a member of a group.
     pub group: GroupConfig,
 }
@@ -134,6 +138,8 @@ settings! {
         auto_offset_reset: offset_reset("auto.offset.reset") else OffsetReset::Latest,
         client_rack: text("client.rack") else None,
         isolation: isolation("isolation.level") else IsolationLevel::ReadUncommitted,
+        acknowledges_explicitly: is_strict_mode("share.acknowledgement.mode") else false,
+        has_record_limit: is_strict_mode("share.acquire.mode") else false,
         ..
         group: group.clone(),
     }

@@ -112,12 +112,14 @@ impl<'a> ConfigDescriber<'a> {
 
     /// Returns the settings of a group. `own` has those that are set for the group.
     pub fn group(&self, own: &StoredSettings) -> Vec<ConfigEntry> {
-        let entry = |time: super::GroupTime| {
-            let (name, config_type) = (time.name(), ConfigType::Int);
+        let entry = |(name, config_type, default): (&str, ConfigType, Option<&str>)| {
             let of_group =
                 own.get(name).map(|value| synonym(name, value.trim(), ConfigSource::Group, config_type));
-            let synonyms: Vec<_> =
-                of_group.into_iter().chain(self.synonyms(&format!("group.{name}"), config_type)).collect();
+            let others = match default {
+                Some(value) => vec![synonym(name, value, ConfigSource::Default, config_type)],
+                None => self.synonyms(&format!("group.{name}"), config_type),
+            };
+            let synonyms: Vec<_> = of_group.into_iter().chain(others).collect();
             config_entry(
                 name,
                 synonyms.first().and_then(|first| first.value.clone()),
@@ -126,7 +128,8 @@ impl<'a> ConfigDescriber<'a> {
                 synonyms,
             )
         };
-        super::GroupTime::all_in(self.era).map(entry).collect()
+        let times = super::GroupTime::all_in(self.era).map(|time| (time.name(), ConfigType::Int, None));
+        times.chain(super::ShareConfig::group_settings(self.era)).map(entry).collect()
     }
 
     /// Lists the cluster-wide dynamic defaults.

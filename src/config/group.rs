@@ -174,14 +174,22 @@ impl CoordinatorConfig {
     }
 
     /// Returns why Kafka refuses these settings for a group, if it does (`GroupConfig.validate`).
-    pub(crate) fn objection(&self, own: &BTreeMap<String, String>, era: &Era) -> Option<String> {
+    pub(crate) fn objection(
+        &self,
+        own: &BTreeMap<String, String>,
+        share: &super::ShareConfig,
+        era: &Era,
+    ) -> Option<String> {
         let of_setting = |(name, value): (&String, &String)| {
+            if name.starts_with("share.") {
+                return share.objection(name, own, era);
+            }
             let Some(time) = GroupTime::all_in(era).find(|time| time.name() == name) else {
                 let is_of_other_groups =
-                    ["share.", "streams.", "errors."].iter().any(|prefix| name.starts_with(prefix));
+                    ["streams.", "errors."].iter().any(|prefix| name.starts_with(prefix));
                 return Some(match is_of_other_groups {
                     true => format!(
-                        "Trial has no share groups and no streams groups, so it does not store {name}."
+                        "Trial has no streams groups and no dead-letter topics, so it does not store {name}."
                     ),
                     false => format!("Unknown group config name: {name}"),
                 });

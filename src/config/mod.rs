@@ -32,6 +32,7 @@ mod prefixed;
 mod producer;
 mod quorum;
 mod quota;
+mod share;
 mod threads;
 mod throttle;
 mod topic;
@@ -58,6 +59,9 @@ pub use prefixed::is_passed_on;
 pub use producer::ProducerConfig;
 pub use quorum::QuorumTimeouts;
 pub use quota::{QuotaConfig, QuotaWindow};
+pub(crate) use share::ShareReset;
+#[doc(hidden)]
+pub use share::{ShareConfig, ShareGroupConfig};
 pub use threads::ThreadConfig;
 pub(crate) use throttle::validate_throttle_rates;
 pub use throttle::{ThrottleSide, ThrottledReplicas};

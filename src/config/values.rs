@@ -304,6 +304,13 @@ impl<'a> Values<'a> {
         })
     }
 
+    /// Reads whether a mode of a share consumer is the one that is not the default.
+    pub(super) fn is_strict_mode(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
+        self.read(names, "a mode", |_, text| {
+            Some(["explicit", "record_limit"].contains(&&*text.to_ascii_lowercase()))
+        })
+    }
+
     pub(super) fn isolation(&self, names: &[&str]) -> Result<Option<IsolationLevel>, ConfigError> {
         self.read(names, "one of `read_uncommitted`, `read_committed`", |_, text| match text {
             "read_uncommitted" => Some(IsolationLevel::ReadUncommitted),

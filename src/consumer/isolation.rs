@@ -11,7 +11,7 @@ use crate::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use crate::messages::fetch::{AbortedTransaction, IsolationLevel};
 
 /// Filters aborted batches and control batches out of one partition's data in a Fetch response.
-pub(super) struct Isolation {
+pub(crate) struct Isolation {
     /// The aborted transactions whose first offset the consumer has not reached yet. The next one to be reached is at
     /// the end of the list. The list is empty with `read_uncommitted`.
     aborted: Vec<AbortedTransaction>,
@@ -47,7 +47,7 @@ impl Isolation {
     /// Whether the application gets this batch: false for control batches, and for aborted batches with
     /// `read_committed`. The call updates the list of aborted transactions, but repeating it for the same batch gives
     /// the same result.
-    fn gives(&mut self, batch: &RecordBatch) -> bool {
+    pub fn gives(&mut self, batch: &RecordBatch) -> bool {
         let header = &batch.header;
         if header.attributes & (CONTROL | TRANSACTIONAL) == 0 {
             return true;

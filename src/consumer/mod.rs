@@ -24,7 +24,7 @@ pub mod assignor;
 mod back_off;
 mod commits;
 mod fetcher;
-mod isolation;
+pub(crate) mod isolation;
 pub mod member;
 pub mod membership;
 mod offset_reset;
@@ -32,6 +32,8 @@ mod poll;
 mod position_validation;
 pub mod protocol;
 mod record_offsets;
+#[doc(hidden)]
+pub mod share;
 pub mod subscription_state;
 #[cfg(test)]
 mod tests;
@@ -96,6 +98,8 @@ pub struct Consumer {
     /// The consumer's group membership and offset commit state. `None` until the consumer subscribes, or until a
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
+    /// The share consumer, if the process is one. It then uses only `config` and `client` of the other fields.
+    share: Option<Box<share::ShareConsumer>>,
     /// With `group.protocol=consumer`, the member id that the consumer has chosen. It outlasts `unsubscribe`.
     member_id: Option<Arc<str>>,
     /// How much earlier than configured a group member sends its first heartbeat (first value) and its first
@@ -150,6 +154,7 @@ impl Consumer {
             behaviour: Arc::default(),
             released_options: Arc::default(),
             member: None,
+            share: None,
             member_id: None,
             ahead: Default::default(),
             config,
@@ -214,6 +219,14 @@ impl Consumer {
     #[doc(hidden)]
     pub fn obstacles(&self, now: Time) -> Vec<Obstacle> {
         self.client.throttles(now).collect()
+    }
+
+    /// Returns the share consumer, if this process is one.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn share(&self) -> Option<&share::ShareConsumer> {
+        self.share.as_deref()
     }
 
     /// Returns the consumer's settings.
@@ -383,6 +396,11 @@ impl Node for Consumer {
         if let Input::Command(command) = input {
             return self.step_command(command.into(), env);
         }
+        if let Some(share) = &mut self.share {
+            share
+                .on_input(input, &mut share::Context { client: &mut self.client, config: &self.config, env });
+            return self.wake_at = share.wake_at;
+        }
         let is_member = self.member.is_some();
         match self.client.handle(input, env) {
             Some((call, response)) if is_member => self.on_member_response(call, response, env),
@@ -393,6 +411,15 @@ impl Node for Consumer {
     }
 
     fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        if self.share.is_some() || matches!(command, NodeCommand::Share(_)) {
+            let share =
+                self.share.get_or_insert_with(|| Box::new(share::ShareConsumer::new(&self.config, env)));
+            share.on_command(
+                command,
+                &mut share::Context { client: &mut self.client, config: &self.config, env },
+            );
+            return self.wake_at = share.wake_at;
+        }
         let is_for_member = match &command {
             NodeCommand::Member(_) | NodeCommand::SetApplication(_) => true,
             NodeCommand::Assign(_) => self.config.group.id.is_some(),

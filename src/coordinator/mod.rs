@@ -14,6 +14,7 @@
 //!
 //! A coordinator never reads or writes a log itself. The code in `broker/coordinator_log.rs` does that for it.
 
+pub(crate) mod encoding;
 mod load;
 mod ownership;
 mod revisions;
@@ -31,6 +32,7 @@ pub(crate) use runtime::{Entry, Limits, Runtime, Write};
 pub(crate) use timers::Timers;
 pub(crate) use write_queue::WriteQueue;
 
+use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::produce::Acks;
@@ -55,6 +57,18 @@ pub(crate) fn fits_string_field(text: &str) -> bool {
 /// Returns whether a string is valid as a group id or a transactional id.
 pub(crate) fn is_valid_id(id: &str) -> bool {
     !id.is_empty() && fits_string_field(id)
+}
+
+/// Returns the error that a client gets for a write that has failed (`handleOperationException`).
+pub(crate) fn told(error: KafkaError) -> KafkaError {
+    match error {
+        KafkaError::UnknownTopicOrPartition | KafkaError::NotEnoughReplicas | KafkaError::RequestTimedOut => {
+            KafkaError::CoordinatorNotAvailable
+        }
+        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
+        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::UnknownServerError,
+        other => other,
+    }
 }
 
 /// What a coordinator needs to respond to a request: the destination of the response, and the API version.

@@ -35,7 +35,7 @@ use std::collections::BTreeSet;
 const FILTER_IGNORES_CASE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 8, 0), true)];
 
 impl GroupCoordinator {
-    fn check_loaded(&self, name: &str) -> Result<(), ErrorCode> {
+    pub(super) fn check_loaded(&self, name: &str) -> Result<(), ErrorCode> {
         self.check_ownership(name, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator).into())
     }
@@ -97,9 +97,10 @@ impl GroupCoordinator {
             |state: &str| if ignores_case { state.to_ascii_lowercase() } else { state.to_owned() };
         let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect();
         let groups = self.groups.names().filter_map(|name| {
-            let (protocol_type, state, group_type) = match self.shards.committed.consumer_group(name) {
-                Some(group) => (PROTOCOL_TYPE.into(), group.state().name(), CONSUMER),
-                None => self.visible(name).map(|it| {
+            let (protocol_type, state, group_type) = match self.shards.committed.get(name) {
+                Some(Kind::Consumer(group)) => (PROTOCOL_TYPE.into(), group.state().name(), CONSUMER),
+                Some(Kind::Share(group)) => ("share".into(), group.state(), "share"),
+                _ => self.visible(name).map(|it| {
                     (it.protocol_type.clone().unwrap_or_default(), it.state.name(&self.era), CLASSIC)
                 })?,
             };
@@ -123,6 +124,9 @@ impl GroupCoordinator {
     pub fn on_delete_group(&mut self, requester: Requester, name: &Name, env: &mut Env<'_>) {
         let error = match self.check_loaded(name).map(|()| self.groups.get(name)) {
             Err(error) => Some(error),
+            Ok(_) if self.share_group(name).is_some() => {
+                return self.delete_share_group(requester, name, env);
+            }
             Ok(_) if self.is_new() => return self.delete_logged_group(requester, name, env),
             Ok(None) => Some(ErrorCode::GROUP_ID_NOT_FOUND),
             Ok(Some(group)) if group.state != GroupState::Empty => Some(ErrorCode::NON_EMPTY_GROUP),

@@ -33,6 +33,8 @@ pub use crate::coordinator::{Requester, Store};
 /// What the group coordinator does when an append to `__consumer_offsets` completes.
 #[derive(Clone, Debug)]
 pub(super) enum OnAppend {
+    /// The broker sends calls of a share group to the share coordinator.
+    Share(Box<super::share::StateWork>),
     /// When the append completes, the coordinator sends the group leader's assignment for this generation to the
     /// members.
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },

@@ -66,6 +66,12 @@ impl GroupCoordinator {
             Some(group) if !group.members.is_empty() => {
                 return self.join_consumer_group(requester, &request, env);
             }
+            _ if self.share_group(&name).is_some() => {
+                return env.reply(
+                    requester.to,
+                    refused(&no_member(), KafkaError::InconsistentGroupProtocol).into(),
+                );
+            }
             _ if self.is_new() => self.prepare_classic_group(&name, is_new, env),
             _ if is_new => self.get_or_add(&name, env),
             _ => {}

@@ -43,6 +43,7 @@
 //! | `shard_deletion` | from 4.0 on: deleting offsets and groups                                  |
 //! | `consumer/`      | from 4.0 on: the groups of the consumer protocol (KIP-848)                |
 //! | `assignor/`      | the assignors of those groups                                             |
+//! | `share/`         | from 4.1 on: the members of share groups (KIP-932)                        |
 //! | `topics`         | the topics as the coordinator knows them                                  |
 //!
 //! Kafka 4.0 has a new coordinator (rule `group-coordinator`). Both share the code of the classic protocol above.
@@ -69,6 +70,8 @@ pub mod records;
 mod shard_deletion;
 mod shard_loading;
 mod shards;
+#[doc(hidden)]
+pub mod share;
 pub mod sync;
 mod table;
 #[cfg(test)]
@@ -78,6 +81,7 @@ pub mod topics;
 pub mod transactions;
 
 pub use crate::common::OFFSETS_TOPIC;
+pub(crate) use shards::refusal;
 use std::sync::Arc;
 
 pub use crate::coordinator::partition_for;

@@ -204,6 +204,9 @@ impl GroupCoordinator {
         }
         self.check_ownership(&request.group, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
+        if self.share_group(&request.group).is_some() {
+            return Err(ErrorCode::GROUP_ID_NOT_FOUND);
+        }
         if let Some(group) = self.consumer_group(&request.group) {
             let sender = (&*request.member, request.generation, requester.version >= HAS_MEMBER_EPOCH);
             return group.validate_commit(sender, &request.partitions, (self.topics(), &self.era.rules), env);

@@ -57,6 +57,7 @@ impl GroupCoordinator {
     fn is_empty(&self, name: &str) -> bool {
         match self.shards.newest.get(name) {
             Some(Kind::Consumer(group)) => group.members.is_empty(),
+            Some(Kind::Share(group)) => group.members.is_empty(),
             Some(Kind::Classic { .. }) => {
                 self.groups.get(name).is_some_and(|group| group.state == GroupState::Empty)
             }
@@ -114,6 +115,7 @@ impl GroupCoordinator {
             }
             Kind::Consumer(_) => Users::Members { stable: true },
             Kind::Classic { .. } => group.users(),
+            Kind::Share(_) => return,
         };
         let expired =
             group.expired(self.era.rules.offset_expiry.runs(users), self.config.offsets_retention, env.wall);
@@ -137,6 +139,9 @@ impl GroupCoordinator {
         deleted: &[TopicPartition],
         env: &mut Env<'_>,
     ) {
+        if self.share_group(name).is_some() {
+            return self.forget_share_topics(name, deleted, env);
+        }
         let group = self.newest_offsets(name);
         let needs_tombstone = |partition: &TopicPartition| {
             group.offsets.contains_key(partition)

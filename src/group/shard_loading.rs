@@ -5,13 +5,13 @@
 //! so reads do not see them yet. After a disk error, or a record that is malformed or does not fit its group, the
 //! coordinator serves no group of the partition until the next leader epoch.
 
-use super::Name;
 use super::consumer::Inconsistent;
 use super::consumer::records::Record;
 use super::coordinator::GroupCoordinator;
 use super::metadata::Group;
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::shards::{Change, Kind};
+use super::{Name, share};
 use crate::coordinator::{End, LoadState, Reading};
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
@@ -67,9 +67,11 @@ fn changes_in(batch: &RecordBatch, classic: &mut ClassicGroups) -> Result<Vec<Ch
                 classic.remove(&group);
                 Some(Change::Removal(group))
             }
-            (Key::Unknown { .. }, value) => {
-                Record::read(&key, value.as_ref())?.map(|(group, record)| Change::Consumer(group, record))
-            }
+            (Key::Unknown { .. }, value) => match Record::read(&key, value.as_ref())? {
+                Some((group, record)) => Some(Change::Consumer(group, record)),
+                None => share::records::Record::read(&key, value.as_ref())?
+                    .map(|(group, record)| Change::Share(group, record)),
+            },
         });
     }
     Ok(changes)
@@ -118,6 +120,7 @@ impl GroupCoordinator {
             let (generation, members) = match self.shards.newest.get(&name) {
                 None => continue,
                 Some(Kind::Consumer(group)) => (group.epoch, group.members.len()),
+                Some(Kind::Share(group)) => (group.epoch, group.members.len()),
                 Some(Kind::Classic { .. }) => {
                     let loaded = classic
                         .remove(&name)

@@ -4,7 +4,7 @@
 //! | state                       | requests that write see  | requests that read see     | after a failed append |
 //! |-----------------------------|--------------------------|----------------------------|-----------------------|
 //! | which groups exist, by type | `newest`                 | `committed`                | restored              |
-//! | consumer groups             | `newest`                 | `committed`                | restored              |
+//! | consumer and share groups   | `newest`                 | `committed`                | restored              |
 //! | offsets                     | the table, and `runtime` | the table                  | restored              |
 //! | members of classic groups   | the table                | the table                  | unchanged             |
 
@@ -14,19 +14,23 @@ use super::coordinator::{GroupCoordinator, OnAppend};
 use super::join::no_member;
 use super::metadata::{CommittedRecord, Group};
 use super::records::OffsetAndMetadata;
+use super::share::{self, ShareGroup, StateWork};
 use super::topics::{TopicInfo, Topics};
 use super::{Name, partition_for};
 use crate::config::{BrokerConfig, StoredSettings};
-use crate::coordinator::{Entry, Limits, Requester, Runtime, Timers, Write};
+use crate::coordinator::{Entry, Limits, Requester, Runtime, Timers, Write, told};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, Topic, TopicPartition};
+use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsResponse;
 use crate::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use crate::messages::delete_groups::DeleteGroupsResponse;
+use crate::messages::delete_share_group_offsets::DeleteShareGroupOffsetsResponse;
 use crate::messages::heartbeat::HeartbeatResponse;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::leave_group::LeaveGroupResponse;
 use crate::messages::offset_commit::OffsetCommitResponse;
 use crate::messages::offset_delete::OffsetDeleteResponse;
+use crate::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::messages::txn_offset_commit::TxnOffsetCommitResponse;
 use crate::messages::{ApiKey, Response};
@@ -45,6 +49,7 @@ pub(super) enum Kind {
         is_simple: bool,
     },
     Consumer(Arc<ConsumerGroup>),
+    Share(Arc<ShareGroup>),
 }
 
 /// What records of `__consumer_offsets` mean.
@@ -76,6 +81,9 @@ pub(super) enum Change {
     /// The group is a consumer group without any state. The records that follow imply this.
     NewConsumerGroup(Name),
     Consumer(Name, Record),
+    /// The group is a share group without any state. The records that follow imply this.
+    NewShareGroup(Name),
+    Share(Name, share::records::Record),
 }
 
 impl Change {
@@ -87,12 +95,18 @@ impl Change {
             Change::Removal(group) | Change::NewConsumerGroup(group) | Change::Consumer(group, _) => {
                 Some(group)
             }
+            Change::NewShareGroup(group) | Change::Share(group, _) => Some(group),
             Change::Marker { .. } => None,
         }
     }
 
     fn removes_group(&self) -> bool {
-        matches!(self, Change::Removal(_) | Change::Consumer(_, Record::Epoch(None)))
+        matches!(
+            self,
+            Change::Removal(_)
+                | Change::Consumer(_, Record::Epoch(None))
+                | Change::Share(_, share::records::Record::Epoch(None))
+        )
     }
 }
 
@@ -111,6 +125,7 @@ impl Logged {
 
     pub fn replay(&mut self, change: &Change, rules: &Rules) -> Result<(), Inconsistent> {
         let new = || Kind::Consumer(Arc::new(ConsumerGroup::new(rules)));
+        let new_share_group = || Kind::Share(Arc::new(ShareGroup::new(rules)));
         match change {
             Change::Offsets { group, .. } if !self.0.contains_key(group) => {
                 self.0.insert(group.clone(), Kind::Classic { is_simple: true });
@@ -121,6 +136,17 @@ impl Logged {
             }
             Change::Removal(group) => drop(self.0.remove(group)),
             Change::NewConsumerGroup(group) => drop(self.0.insert(group.clone(), new())),
+            Change::NewShareGroup(group) => drop(self.0.insert(group.clone(), new_share_group())),
+            Change::Share(name, record) if record.is_tombstone() && !self.0.contains_key(name) => {}
+            Change::Share(name, record) => {
+                let Kind::Share(group) = self.0.entry(name.clone()).or_insert_with(new_share_group) else {
+                    return Err(Inconsistent("a group of another type has the record of a share group"));
+                };
+                Arc::make_mut(group).replay(record);
+                if change.removes_group() {
+                    self.0.remove(name);
+                }
+            }
             Change::Consumer(name, record) if record.is_tombstone() && !self.0.contains_key(name) => {}
             Change::Consumer(name, record) => {
                 let kind = self.0.entry(name.clone()).or_insert_with(new);
@@ -161,6 +187,10 @@ pub(super) struct Shards {
     pub settings: BTreeMap<Name, StoredSettings>,
     /// Whether the cluster's `group.version` allows consumer groups.
     pub is_feature_enabled: bool,
+    /// For each share group: when it last recorded which of its partitions are initialized.
+    pub initializing_since: BTreeMap<Name, Time>,
+    /// The calls that the broker must send to share coordinators.
+    pub state_work: Vec<StateWork>,
 }
 
 impl Shards {
@@ -182,24 +212,14 @@ impl Shards {
             topics: Arc::default(),
             settings: BTreeMap::new(),
             is_feature_enabled: true,
+            initializing_since: BTreeMap::new(),
+            state_work: Vec::new(),
         }
-    }
-}
-
-/// Returns the error that a client gets for a write that has failed (`handleOperationException`).
-fn told(error: KafkaError) -> KafkaError {
-    match error {
-        KafkaError::UnknownTopicOrPartition | KafkaError::NotEnoughReplicas | KafkaError::RequestTimedOut => {
-            KafkaError::CoordinatorNotAvailable
-        }
-        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::UnknownServerError,
-        other => other,
     }
 }
 
 /// Returns the response that refuses a whole request.
-pub(super) fn refusal(api: ApiKey, version: i16, code: ErrorCode) -> Response {
+pub(crate) fn refusal(api: ApiKey, version: i16, code: ErrorCode) -> Response {
     let error = code.closest();
     match api {
         ApiKey::JoinGroup => JoinGroupResponse::refused(no_member(), error).for_version(version).into(),
@@ -207,6 +227,11 @@ pub(super) fn refusal(api: ApiKey, version: i16, code: ErrorCode) -> Response {
         ApiKey::Heartbeat => HeartbeatResponse { error: Some(error) }.into(),
         ApiKey::LeaveGroup => LeaveGroupResponse { error: Some(error), members: Vec::new() }.into(),
         ApiKey::ConsumerGroupHeartbeat => ConsumerGroupHeartbeatResponse::refused(code).into(),
+        ApiKey::ShareGroupHeartbeat => {
+            ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into()
+        }
+        ApiKey::AlterShareGroupOffsets => AlterShareGroupOffsetsResponse { partitions: Err(code) }.into(),
+        ApiKey::DeleteShareGroupOffsets => DeleteShareGroupOffsetsResponse { topics: Err(code) }.into(),
         ApiKey::DeleteGroups => DeleteGroupsResponse { error: Some(code) }.into(),
         ApiKey::OffsetDelete => OffsetDeleteResponse { error: Some(code), partitions: Vec::new() }.into(),
         other => unreachable!("a response to {other:?} has an error for each partition"),
@@ -453,6 +478,7 @@ impl GroupCoordinator {
         if !exists && group.is_unused() {
             self.groups.remove(name);
             self.shards.compared_at.remove(name);
+            self.shards.initializing_since.remove(name);
         }
     }
 
@@ -488,10 +514,10 @@ impl GroupCoordinator {
             Change::Marker { producer_id, is_commit } => {
                 self.on_transaction_completed(shard, producer_id, is_commit, env)
             }
-            Change::Classic { group: name, .. } | Change::Consumer(name, _) => {
+            Change::Classic { group: name, .. } | Change::Consumer(name, _) | Change::Share(name, _) => {
                 _ = self.table_entry(&name, env)
             }
-            Change::Removal(_) | Change::NewConsumerGroup(_) => {}
+            Change::Removal(_) | Change::NewConsumerGroup(_) | Change::NewShareGroup(_) => {}
         }
     }
 
@@ -517,6 +543,7 @@ impl GroupCoordinator {
             }
             OnAppend::Fetch(fetch) => self.respond_to_stable_fetch(*fetch, error, env),
             OnAppend::Classic(reply) => self.send_classic_reply(name, *reply, error.map(Into::into), env),
+            OnAppend::Share(work) => self.on_intent_stored(*work, error.map(Into::into), env),
             OnAppend::Marker(id) => self.shards.marker_results.push((id, stored)),
             OnAppend::Timer(timer) if error.is_some_and(|error| error != KafkaError::NotCoordinator) => {
                 self.retry_task(timer.0, timer.1, env.now);
@@ -588,6 +615,7 @@ impl GroupCoordinator {
         shards.newest.0.retain(|name, _| is_kept(name));
         shards.committed.0.retain(|name, _| is_kept(name));
         shards.compared_at.retain(|name, _| is_kept(name));
+        shards.initializing_since.retain(|name, _| is_kept(name));
         shards.timers.retain(|(name, _)| is_kept(name));
         shards.last_loaded.remove(&shard);
         shards.inconsistencies.remove(&shard);

@@ -99,6 +99,9 @@ impl GroupCoordinator {
     ) -> Result<(), ErrorCode> {
         let (consumer, unknown_group) = (&request.group, self.era.rules.unknown_group);
         let status = self.check_status(&consumer.group);
+        if status.is_ok() && self.share_group(&consumer.group).is_some() {
+            return Err(ErrorCode::GROUP_ID_NOT_FOUND);
+        }
         if status.is_ok() && unknown_group.is_created_by_transaction() {
             self.get_or_add(&consumer.group, env);
         }

@@ -58,6 +58,11 @@ impl PartitionLog {
         Ok(batches)
     }
 
+    /// Returns the end of the first batch that has this offset or a later one, or else the log end offset.
+    pub(crate) fn end_of_batch_at(&self, offset: Offset) -> Offset {
+        self.batches.infos().get(self.batches.find(offset)).map_or(self.end, |info| info.last_offset + 1)
+    }
+
     /// Returns the size of the partial batch that Kafka would send at the end of a size-limited fetch response. `next`
     /// is the offset of the first batch that did not fit. `left` is the number of bytes still free in the response.
     ///

@@ -31,6 +31,8 @@ pub enum CoordinatorType {
     Group,
     /// The coordinator of a transactional id.
     Transaction,
+    /// The share coordinator of a share-partition.
+    Share,
 }
 
 /// A FindCoordinator request.

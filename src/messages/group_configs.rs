@@ -43,18 +43,6 @@ pub struct AlterGroupConfigsResponse {
     pub outcome: Result<(), OperatorError>,
 }
 
-/// Implements `wire_size` for messages whose size does not matter to a simulation.
-macro_rules! small {
-    ($($message:ident)*) => {$(
-        impl $message {
-            /// Returns the approximate size of the message on the wire, in bytes.
-            pub fn wire_size(&self) -> u64 {
-                128
-            }
-        }
-    )*};
-}
-
 small!(DescribeGroupConfigsRequest DescribeGroupConfigsResponse AlterGroupConfigsRequest AlterGroupConfigsResponse);
 same_in_all_versions!(DescribeGroupConfigsRequest);
 same_in_all_versions!(AlterGroupConfigsRequest);

@@ -4,30 +4,10 @@
 //! `None` in those versions. A sender picks a version with [`ApiKey::version`] and calls the message's `for_version`,
 //! which drops the fields that the version does not have.
 
-/// Implements `for_version`, the method that drops the fields that an API version lacks, for a request type that has
-/// the same fields in every version. The method returns the request unchanged.
-macro_rules! same_in_all_versions {
-    ($request:ident) => {
-        impl $request {
-            pub(super) fn for_version(self, _version: i16) -> Self {
-                self
-            }
-        }
-    };
-}
+#[macro_use]
+mod macros;
 
-/// Implements [`ControllerResponse`] for a response to an admin request. The response type must have a single field,
-/// `outcome`, which holds the result or the error.
-macro_rules! admin_response {
-    ($response:ident) => {
-        impl super::ControllerResponse for $response {
-            fn refused(error: crate::error::KafkaError, message: &str) -> Self {
-                let outcome = crate::command::refuse(error, message).map(|()| Default::default());
-                $response { outcome }
-            }
-        }
-    };
-}
+mod api_releases;
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
@@ -38,6 +18,8 @@ pub mod alter_configs;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
+#[doc(hidden)]
+pub mod alter_share_group_offsets;
 pub mod api_error;
 pub mod api_versions;
 pub mod assign_replicas_to_dirs;
@@ -63,6 +45,8 @@ pub mod create_partitions;
 pub mod create_topics;
 pub mod delete_groups;
 pub mod delete_records;
+#[doc(hidden)]
+pub mod delete_share_group_offsets;
 pub mod delete_topics;
 pub mod describe_acls;
 pub mod describe_cluster;
@@ -70,6 +54,8 @@ pub mod describe_configs;
 pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
+#[doc(hidden)]
+pub mod describe_share_group_offsets;
 pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod elect_leaders;
@@ -105,6 +91,16 @@ pub mod remove_raft_voter;
 pub mod sasl_handshake;
 pub mod schema;
 pub mod segment_offsets;
+#[doc(hidden)]
+pub mod share_acknowledge;
+#[doc(hidden)]
+pub mod share_fetch;
+#[doc(hidden)]
+pub mod share_group_describe;
+#[doc(hidden)]
+pub mod share_group_heartbeat;
+#[doc(hidden)]
+pub mod share_state;
 pub mod stop_replica;
 pub mod sync_group;
 pub mod txn_offset_commit;
@@ -116,9 +112,13 @@ pub mod write_txn_markers;
 pub mod zookeeper;
 
 use crate::command::OperatorError;
-use crate::era::{Era, Release};
+use crate::era::Release;
 use crate::error::KafkaError;
 use crate::time::Micros;
+use share_state::{
+    delete_share_group_state, initialize_share_group_state, read_share_group_state,
+    read_share_group_state_summary, write_share_group_state,
+};
 
 /// The component that handles an API in a KRaft cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -504,6 +504,32 @@ apis! {
     /// A member of a consumer group joins, gets its assignment, or leaves (KIP-848).
     consumer_group_heartbeat: ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse) = 68, Broker;
 
+    // APIs of share groups (KIP-932).
+    /// A member of a share group joins, gets its assignment, or leaves.
+    share_group_heartbeat: ShareGroupHeartbeat(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse) = 76, Broker;
+    /// Describes a share group.
+    share_group_describe: ShareGroupDescribe(ShareGroupDescribeRequest, ShareGroupDescribeResponse) = 77, Broker;
+    /// A member of a share group acquires records.
+    share_fetch: ShareFetch(ShareFetchRequest, ShareFetchResponse) = 78, Broker;
+    /// A member of a share group acknowledges records.
+    share_acknowledge: ShareAcknowledge(ShareAcknowledgeRequest, ShareAcknowledgeResponse) = 79, Broker;
+    /// A group coordinator creates or resets the state of share-partitions.
+    initialize_share_group_state: InitializeShareGroupState(InitializeShareGroupStateRequest, InitializeShareGroupStateResponse) = 83, Broker;
+    /// A leader loads the state of share-partitions.
+    read_share_group_state: ReadShareGroupState(ReadShareGroupStateRequest, ReadShareGroupStateResponse) = 84, Broker;
+    /// A leader stores changes to share-partitions.
+    write_share_group_state: WriteShareGroupState(WriteShareGroupStateRequest, WriteShareGroupStateResponse) = 85, Broker;
+    /// A group coordinator deletes the state of share-partitions.
+    delete_share_group_state: DeleteShareGroupState(DeleteShareGroupStateRequest, DeleteShareGroupStateResponse) = 86, Broker;
+    /// A group coordinator reads the start offsets of share-partitions.
+    read_share_group_state_summary: ReadShareGroupStateSummary(ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse) = 87, Broker;
+    /// Lists the start offsets and the lag of a share group.
+    describe_share_group_offsets: DescribeShareGroupOffsets(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse) = 90, Broker;
+    /// Sets start offsets of a share group.
+    alter_share_group_offsets: AlterShareGroupOffsets(AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse) = 91, Broker;
+    /// Deletes start offsets of a share group.
+    delete_share_group_offsets: DeleteShareGroupOffsets(DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse) = 92, Broker;
+
     [complete forms]
     // APIs that read or write records.
     /// A client lists the offsets at which segments start, with version 0 of ListOffsets.
@@ -618,73 +644,5 @@ impl ApiKey {
     /// Returns the NOT_CONTROLLER response that a node sends for this API when it is not the active controller.
     pub(crate) fn not_controller(self) -> Response {
         self.refused(KafkaError::NotController, "This server is not the controller.")
-    }
-
-    /// Returns all names that Kafka has used for this API, each with the first release that uses the name. Returns an
-    /// empty list if the API was never renamed.
-    fn names(self) -> &'static [(Release, &'static str)] {
-        // KIP-704 renamed AlterIsr to AlterPartition.
-        const ALTER_PARTITION: &[(Release, &str)] =
-            &[(Release::FIRST, "AlterIsr"), (Release::new(3, 2, 0), "AlterPartition")];
-        // KIP-98, which added transaction coordinators, renamed GroupCoordinator to FindCoordinator.
-        const FIND_COORDINATOR: &[(Release, &str)] =
-            &[(Release::FIRST, "GroupCoordinator"), (Release::new_0(11, 0, 0), "FindCoordinator")];
-        match self {
-            ApiKey::AlterPartition => ALTER_PARTITION,
-            ApiKey::FindCoordinator => FIND_COORDINATOR,
-            _ => &[],
-        }
-    }
-
-    /// Returns the name of the API in a release. AlterPartition was called AlterIsr up to 3.1, and FindCoordinator was
-    /// called GroupCoordinator up to 0.10.2.
-    pub fn name_in(self, era: &Era) -> &'static str {
-        era.release.look_up(self.names()).copied().unwrap_or(self.name())
-    }
-
-    /// Returns the API with this current or former name.
-    pub fn called(name: &str) -> Option<ApiKey> {
-        let is = |api: &ApiKey| api.name() == name || api.names().iter().any(|(_, old)| *old == name);
-        ApiKey::ALL.iter().copied().find(is)
-    }
-
-    /// Returns whether the API is used only in ZooKeeper clusters, and so was removed in 4.0.
-    fn is_zookeeper_only(self) -> bool {
-        matches!(
-            self,
-            ApiKey::LeaderAndIsr
-                | ApiKey::StopReplica
-                | ApiKey::UpdateMetadata
-                | ApiKey::ControlledShutdown
-                | ApiKey::ZooKeeper
-        )
-    }
-
-    /// Returns the oldest version of this API that a Kafka release supports. The release must have the API. Kafka 4.0
-    /// removed many API versions that only releases before 2.1 need (KIP-896).
-    #[inline]
-    pub fn oldest_version(self, release: Release) -> i16 {
-        const V4: Release = Release::new(4, 0, 0);
-        let versions: &[(Release, i16)] = match self {
-            ApiKey::Produce => &[(V4, 3)],
-            ApiKey::Fetch => &[(V4, 4)],
-            ApiKey::ListOffsets | ApiKey::OffsetFetch | ApiKey::DeleteTopics => &[(V4, 1)],
-            ApiKey::WriteTxnMarkers | ApiKey::AlterReplicaLogDirs => &[(V4, 1)],
-            ApiKey::OffsetCommit | ApiKey::CreateTopics => &[(V4, 2)],
-            ApiKey::DescribeAcls | ApiKey::DescribeConfigs | ApiKey::DescribeLogDirs => &[(V4, 1)],
-            ApiKey::OffsetsForLeaderEpoch | ApiKey::AlterPartition => &[(V4, 2)],
-            ApiKey::JoinGroup => &[(V4, 2), (Release::new(4, 0, 1), 0)],
-            ApiKey::ControlledShutdown => &[(Release::FIRST, 1), (Release::new(1, 0, 0), 0)],
-            _ => &[],
-        };
-        release.look_up(versions).copied().unwrap_or(0)
-    }
-
-    /// Returns the newest version of this API that both the local Kafka release and the peer's release support. Returns
-    /// `None` if they have no version in common.
-    pub fn version(self, own: &Era, peer: &Era) -> Option<i16> {
-        let newest = self.newest_version(own.release)?.min(self.newest_version(peer.release)?);
-        let oldest = self.oldest_version(own.release).max(self.oldest_version(peer.release));
-        (oldest <= newest).then_some(newest)
     }
 }

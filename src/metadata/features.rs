@@ -38,7 +38,7 @@ const FEATURES: &[Feature] = &[
     Feature {
         name: "share.version",
         levels: &[
-            (V4_2, MetadataVersion::IBP_4_2_IV0),
+            (Release::new(4, 1, 0), MetadataVersion::IBP_4_2_IV0),
             (Release::new(4, 4, 0), MetadataVersion::IBP_4_4_IV0),
         ],
     },

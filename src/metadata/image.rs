@@ -300,7 +300,8 @@ impl MetadataImage {
     }
 
     /// Returns a copy of the settings of each group that has any.
-    pub(crate) fn group_settings(&self) -> BTreeMap<Arc<str>, StoredSettings> {
+    #[doc(hidden)]
+    pub fn group_settings(&self) -> BTreeMap<Arc<str>, StoredSettings> {
         let of_groups = self
             .configs
             .range((ConfigResourceType::Group, Arc::default())..)

@@ -246,6 +246,32 @@ notes! {
             /// The error in the fetch response, or the reason why the consumer cannot read a fetched batch.
             error: crate::error::KafkaError as code: crate::error::ErrorCode,
         },
+        /// A record has killed the process of a share consumer.
+        KilledByRecord {
+            /// The partition.
+            partition: TopicPartition,
+            /// The offset of the record.
+            offset: i64,
+        },
+        /// The application of a share consumer renews its locks.
+        LocksRenewed {
+            /// The number of records.
+            records: usize,
+        },
+        /// Acknowledgements of a share consumer have failed.
+        AcknowledgementFailed {
+            /// The partition.
+            partition: TopicPartition,
+            /// The number of records.
+            records: usize,
+            /// The error.
+            error: crate::error::ErrorCode,
+        },
+        /// A share consumer stops, because it cannot join its group.
+        ShareConsumerFailed {
+            /// The error.
+            error: crate::error::ErrorCode,
+        },
     }
 }
 

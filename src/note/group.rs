@@ -1,7 +1,9 @@
 //! The events that a group coordinator reports to the simulator about a consumer group.
 
 use super::notes;
+use crate::common::share::{RecordState, StateCause};
 use crate::common::{EpochReason, Reason};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
@@ -182,6 +184,94 @@ notes! {
             to_consumer: bool,
             /// The generation that became the group epoch, or the reverse.
             epoch: i32,
+        },
+        /// A member of a share group has other partitions.
+        ShareAssigned {
+            /// The member id.
+            member: Arc<str>,
+            /// Its epoch.
+            epoch: i32,
+            /// Its partitions.
+            assigned: Vec<TopicPartition>,
+        },
+        /// The share coordinator has answered the initialization of partitions.
+        SharePartitionsInitialized {
+            /// The partitions.
+            partitions: Vec<TopicPartition>,
+            /// The error, if the initialization has failed.
+            error: Option<ErrorCode>,
+        },
+        /// A leader has loaded a share-partition.
+        SharePartitionLoaded {
+            /// The partition.
+            partition: TopicPartition,
+            /// The start offset.
+            start: i64,
+            /// The `share.auto.offset.reset` that gave the start offset, if none was stored.
+            reset: Option<&'static str>,
+            /// The first and last offset, the state and the delivery count of each stored batch.
+            batches: Vec<((i64, i64), RecordState, i16)>,
+        },
+        /// A leader could not load a share-partition.
+        ShareLoadFailed {
+            /// The partition.
+            partition: TopicPartition,
+            /// The error.
+            error: ErrorCode,
+        },
+        /// A leader has forgotten a share-partition, and its locks.
+        SharePartitionDropped {
+            /// The partition.
+            partition: TopicPartition,
+            /// The reason.
+            reason: &'static str,
+        },
+        /// Records of a share-partition have a new state.
+        ShareRecordsChanged {
+            /// The partition.
+            partition: TopicPartition,
+            /// The first offset.
+            first: i64,
+            /// The last offset.
+            last: i64,
+            /// The new state.
+            state: RecordState,
+            /// The delivery count.
+            count: i16,
+            /// Why the state has changed.
+            cause: StateCause,
+            /// The member that has acquired the records, or that had until now.
+            member: Option<Arc<str>>,
+        },
+        /// The start offset of a share-partition has moved.
+        ShareStartMoved {
+            /// The partition.
+            partition: TopicPartition,
+            /// The new start offset.
+            start: i64,
+        },
+        /// A leader has refused the acknowledgements of a member.
+        AcknowledgementRefused {
+            /// The partition.
+            partition: TopicPartition,
+            /// The member id.
+            member: Arc<str>,
+            /// The error.
+            error: ErrorCode,
+        },
+        /// A leader has given up a write to the share coordinator.
+        ShareWriteFailed {
+            /// The partition.
+            partition: TopicPartition,
+            /// The error.
+            error: ErrorCode,
+        },
+        /// A share-partition could not look up the log start offset.
+        ShareLookupFailed {
+            /// The partition.
+            partition: TopicPartition,
+            /// The error.
+            error: ErrorCode,
         },
     }
 }

@@ -83,6 +83,9 @@ macro_rules! as_value {
 as_value! {
     bool: |it, _| Value::Flag(*it);
     crate::common::AfterException: |it, _| Value::Text(format!("{it:?}").into());
+    crate::common::share::RecordState: |it, _| text(it.name());
+    crate::common::share::StateCause: |it, _| text(it.name());
+    ErrorCode: |it, naming| text(it.name(naming.era));
     i16: |it, _| Value::Number(i64::from(*it));
     i32: |it, _| Value::Number(i64::from(*it));
     i64: |it, _| Value::Number(*it);

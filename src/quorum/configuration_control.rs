@@ -91,10 +91,11 @@ impl QuorumController {
             .map(|name| {
                 record((ConfigResourceType::Group, &request.group), name, all.get(name).map(String::as_str))
             });
-        let outcome = match objection.or_else(|| self.config.groups.objection(&all, &self.era)) {
-            Some(message) => refuse(KafkaError::InvalidConfig, message),
-            None => Ok(records.collect()),
-        };
+        let outcome =
+            match objection.or_else(|| self.config.groups.objection(&all, &self.config.share, &self.era)) {
+                Some(message) => refuse(KafkaError::InvalidConfig, message),
+                None => Ok(records.collect()),
+            };
         decide(outcome, |outcome| AlterGroupConfigsResponse { outcome }.into())
     }
 

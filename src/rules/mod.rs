@@ -56,6 +56,8 @@ pub mod log;
 pub mod planted;
 pub mod quorum;
 pub mod replica;
+#[doc(hidden)]
+pub mod share;
 pub mod transaction;
 
 // Re-export the modules of these folders, so that callers can write `rules::truncation` instead of
@@ -120,6 +122,7 @@ subjects! {
     Members: "Consumer groups: members",
     Coordinators: "Consumer groups: the coordinator",
     Transactions: "Transactions",
+    ShareGroups: "Share groups",
     Planted: "Deliberately injected bugs that the checkers must detect",
 }
 
@@ -593,6 +596,24 @@ rules! {
     starting_broker: quorum::starting_broker::StartingBroker,
     stopping_leader: quorum::stopping_leader::StoppingLeader,
     shutdown_offset: quorum::shutdown_offset::ShutdownOffset,
+    new_share_session: share::new_share_session::NewShareSession,
+    pruned_state: share::pruned_state::PrunedState,
+    lock_during_write: share::lock_during_write::LockDuringWrite,
+    lock_limit: share::lock_limit::LockLimit,
+    session_release: share::session_release::SessionRelease,
+    start_within_batch: share::start_within_batch::StartWithinBatch,
+    session_end_count: share::session_end_count::SessionEndCount,
+    suspect_records: share::suspect_records::SuspectRecords,
+    lag_after_reset: share::lag_after_reset::LagAfterReset,
+    lost_share_session: share::lost_share_session::LostShareSession,
+    moved_share_partition: share::moved_share_partition::MovedSharePartition,
+    added_share_partition: share::added_share_partition::AddedSharePartition,
+    stored_start: share::stored_start::StoredStart,
+    repeated_initialization: share::repeated_initialization::RepeatedInitialization,
+    first_start: share::first_start::FirstStart,
+    aborted_window: share::aborted_window::AbortedWindow,
+    share_leader_epoch: share::share_leader_epoch::ShareLeaderEpoch,
+    planted_in_share_groups: share::planted::PlantedInShareGroups,
     planted_in_groups: group::planted::PlantedInGroups,
     planted_in_quorum: quorum::planted::PlantedInQuorum,
     eligible_replicas: quorum::eligible_replicas::EligibleReplicas,

@@ -161,6 +161,8 @@ fn kafka_protocol_reads_random_messages_and_writes_the_same_bytes() {
         ListPartitionReassignmentsRequest OffsetDeleteRequest DescribeClusterRequest DescribeProducersRequest
         DescribeTransactionsRequest ListTransactionsRequest ConsumerGroupDescribeRequest
         DescribeTopicPartitionsRequest SaslHandshakeRequest ConsumerGroupHeartbeatRequest
+        ShareGroupHeartbeatRequest ShareGroupDescribeRequest ShareFetchRequest ShareAcknowledgeRequest
+        DescribeShareGroupOffsetsRequest AlterShareGroupOffsetsRequest DeleteShareGroupOffsetsRequest
     };
     let offered = apis::offered(*RELEASES.last().unwrap()).map(|(api, _)| api.key.key());
     assert_eq!(offered.collect::<BTreeSet<_>>(), all.iter().map(|(key, ..)| *key).collect());

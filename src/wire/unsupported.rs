@@ -31,18 +31,6 @@ const MISSING: &[(&str, &[(i16, &str)])] = &[
         ],
     ),
     (
-        "Trial has no share groups",
-        &[
-            (76, "ShareGroupHeartbeat"),
-            (77, "ShareGroupDescribe"),
-            (78, "ShareFetch"),
-            (79, "ShareAcknowledge"),
-            (90, "DescribeShareGroupOffsets"),
-            (91, "AlterShareGroupOffsets"),
-            (92, "DeleteShareGroupOffsets"),
-        ],
-    ),
-    (
         "set `enable.metrics.push=false` in the client",
         &[(71, "GetTelemetrySubscriptions"), (72, "PushTelemetry")],
     ),

@@ -125,6 +125,10 @@ impl Struct {
             .unwrap_or_default()
     }
 
+    pub fn i8s(&self, name: &str) -> Vec<i8> {
+        self.array(name, |value| value.int()?.try_into().ok())
+    }
+
     pub fn i32s(&self, name: &str) -> Vec<i32> {
         self.array(name, |value| value.int()?.try_into().ok())
     }

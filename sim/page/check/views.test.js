@@ -46,6 +46,7 @@ const SUBJECTS = [
   ["tour/06-unclean-election", "broker-1 leads orders-0, epoch", "Cluster", [/does not have the acknowledged m2/, /elected from outside the ISR/, /✕ DOWN/]],
   ["groups/cooperative-livelock", "end of the run", "Groups", [/orders-2[^]*no commit[^]*offset 0 processed 4 times/, /failed commits: 2/, /generation 4/]],
   ["transactions/late-produce-hangs", "end of the run", "Transactions", [/no timeout will end it/, /last stable offset 1/, /consumer-1 \(read_committed\) is at offset 1, and cannot/]],
+  ["share-groups/one-slow-record", "end of the run", "Shares", [/start offset 0/, /offset 0\s+acquired\s+delivery count 1, consumer-/, /acknowledged/]],
   ["quorum/split-vote", "end of the run", "Quorum", [/Leader, epoch 4/, /voted for 103/]],
   ["log/compaction", "end of the run", "Log", [/bob=bob1\s+on disk/, /bob=bob2\s+page cache only/, /compacted:\s+ann1/]],
   ["load/slow-disk-blocks-handlers", "NO IDLE", "Load", [/2 blocked, 1 waiting for the disk/]],
@@ -129,7 +130,7 @@ test("a large cluster is grouped by rack, and a rack's name stays text", async (
 });
 
 test("a trace without the fields that were added after 0.1.0 still opens", async () => {
-  const added = new Set(["ends_us", "violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "transactions", "quorum", "load", "charts", "rack", "batches", "removals", "segments", "unflushed_from"]);
+  const added = new Set(["ends_us", "violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "shares", "transactions", "quorum", "load", "charts", "rack", "batches", "removals", "segments", "unflushed_from"]);
   const trace = JSON.parse(readFileSync(view("tour/09-consumer-groups", "trace"), "utf8"), (key, value) => (added.has(key) ? undefined : value));
   const empty = readFileSync(view("tour/09-consumer-groups", "html"), "utf8").replace(/(id="trace">).*(<\/script>)/, "$1null$2");
   writeFileSync(join(folder, "old.html"), withTrace(empty, trace));

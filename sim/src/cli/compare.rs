@@ -11,6 +11,7 @@ use crate::tools::recording::file::{LARGEST, Recording};
 use crate::tools::recording::group_cases::GroupCase;
 use crate::tools::recording::log_cases::CaseFile;
 use crate::tools::recording::report;
+use crate::tools::recording::share_cases::ShareCase;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -53,11 +54,12 @@ fn compare_log_cases(paths: &[PathBuf], out: &mut Out) -> Result<bool, Problem> 
 fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     let (mut all, mut bad, mut count) = (Vec::new(), Vec::new(), Count::default());
     for file in files {
-        let read =
-            Source::read_as(file, "recording", LARGEST).and_then(|source| match GroupCase::is_in(&source) {
+        let read = Source::read_as(file, "recording", LARGEST).and_then(|source| {
+            match GroupCase::is_in(&source) || ShareCase::is_in(&source) {
                 true => compare_group_case(source, arguments, &mut count, out),
                 false => Recording::parse(source).map(|recording| all.push(recording)),
-            });
+            }
+        });
         match read {
             Ok(()) => {}
             Err(problem) if files.len() == 1 => return Err(problem),
@@ -103,7 +105,10 @@ fn compare_group_case(
             Problem::new(format!("--show cannot be used with {}, which is a group case", source.name));
         return Err(problem.help("remove --show, or pass only files that were recorded from Kafka clusters"));
     }
-    let (result, is_equal) = GroupCase::parse(source)?.compare()?;
+    let (result, is_equal) = match ShareCase::is_in(&source) {
+        true => ShareCase::parse(source)?.compare()?,
+        false => GroupCase::parse(source)?.compare()?,
+    };
     result.lines().for_each(|line| out.line(line));
     *(if is_equal { &mut count.equal } else { &mut count.differ }) += 1;
     Ok(())

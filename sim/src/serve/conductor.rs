@@ -212,7 +212,7 @@ impl CatchUp {
     }
 }
 
-/// Returns a number that changes when the service writes output or commits a new offset.
+/// Returns a number that changes when the service writes output, commits a new offset or moves a start offset.
 fn progress(service: &Service, world: &World) -> i128 {
     let outputs =
         service.expectations().flat_map(|one| one.outputs).flat_map(|topic| partitions(topic, world));
@@ -225,7 +225,8 @@ fn progress(service: &Service, world: &World) -> i128 {
         .filter_map(|of| world.instances.fetch_offset(of));
     // The fetch offsets of a service that keeps crashing change without progress.
     let fetched = fetched.filter(|_| committing_groups(world).next().is_none());
-    ends.chain(committed).chain(fetched).map(|offset| i128::from(offset.0)).sum()
+    let started = world.checks.shared_partitions().map(|(_, start)| start);
+    ends.chain(committed).chain(started).chain(fetched).map(|offset| i128::from(offset.0)).sum()
 }
 
 /// Returns how long a service in its current state may show no progress before it counts as done.

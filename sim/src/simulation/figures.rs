@@ -58,7 +58,7 @@ pub struct Figures {
     /// The number of records that were delivered more than once to the same group, or to the same consumer without a
     /// group.
     pub read_again: u64,
-    /// Whether the scenario has consumers.
+    /// Whether the scenario has consumers other than share consumers.
     pub has_readers: bool,
     /// The number of `poll` calls that threw, by exception.
     pub failed_polls: BTreeMap<String, u64>,
@@ -95,7 +95,10 @@ impl Figures {
             under_way: ledger.records_under_way(),
             read_once,
             read_again,
-            has_readers: nodes.slots.iter().any(|slot| matches!(*slot.process, Process::Consumer(_))),
+            has_readers: nodes
+                .slots
+                .iter()
+                .any(|slot| matches!(&*slot.process, Process::Consumer(it) if it.share().is_none())),
             mean_wait: waited.checked_div(records).map(Micros),
             unread: outages.unread(world.now()).collect(),
             never_sent: audit.never_sent.iter().map(|missing| missing.records).sum(),

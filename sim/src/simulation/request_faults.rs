@@ -369,7 +369,18 @@ impl World {
                         return;
                     }
                 }
-                self.apply_aimed(Side::Response, &summary);
+                let has_succeeded = match response {
+                    Response::ShareFetch(it) => {
+                        it.fetched.values().flatten().any(|it| !it.acquired.is_empty())
+                    }
+                    Response::ShareAcknowledge(it) => {
+                        it.error.is_none() && it.results.values().all(Result::is_ok)
+                    }
+                    _ => true,
+                };
+                if has_succeeded {
+                    self.apply_aimed(Side::Response, &summary);
+                }
             }
             Some(Planned::Watched(_)) | None => {}
         }

@@ -506,6 +506,10 @@ impl World {
         if !self.kernel.scratch.marked.is_empty() {
             collect_changed_replicas(&mut self.kernel.scratch, node);
         }
+        if matches!(&*self.nodes.slot(node).process, Process::Broker(broker) if !broker.share_changes().is_empty())
+        {
+            self.checks.observe_shares(node, EventId(self.events()), &self.nodes);
+        }
         if self.nodes.read_committed_metadata(node) {
             self.kernel.scratch.controller = Some(node);
             self.metrics.update(&self.nodes, node);

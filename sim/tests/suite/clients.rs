@@ -35,6 +35,11 @@ enum Effect {
 /// - how omitting the feature affects records.
 const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ("client/mod.rs", "ApiVersions", Effect::Timing("one round trip per connection")),
+    (
+        "consumer/share/mod.rs",
+        "cannot be deserialized",
+        Effect::Documented("The simulated share consumer reads every batch"),
+    ),
     ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
     ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
     ("client/network.rs", "metadata back-off", Effect::Documented("the jitter of two back-offs decides")),

@@ -434,7 +434,9 @@ fn policy(cleanup: CleanupPolicy) -> String {
 fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
     for definition in Definition::all(kind).iter().filter(|known| has_an_effect(kind, known.name)) {
         let name = definition.name;
-        assert!(checked.contains(&name) || others.contains(&name), "{kind:?} {name}");
+        // The fields of the settings of share groups are private. `settings.rs` shows their effects.
+        let is_of_shares = name.starts_with("share.") || name.starts_with("group.share.");
+        assert!(checked.contains(&name) || others.contains(&name) || is_of_shares, "{kind:?} {name}");
     }
 }
 

@@ -13,13 +13,15 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
-fn compare(files: &[PathBuf]) -> (Option<i32>, String) {
+const CASE: &str = "groups/4.4.0/commit-epochs.json";
+
+pub fn compare(files: &[PathBuf]) -> (Option<i32>, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_trial")).arg("compare").args(files).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
-fn compare_changed(from: &str, to: &str) -> (Option<i32>, String) {
-    let (folder, case) = (tempfile::tempdir().unwrap(), text("groups/4.4.0/commit-epochs.json"));
+pub fn compare_changed(case: &str, from: &str, to: &str) -> (Option<i32>, String) {
+    let (folder, case) = (tempfile::tempdir().unwrap(), text(case));
     assert!(case.contains(from), "{from}");
     std::fs::write(folder.path().join("changed.json"), case.replacen(from, to, 1)).unwrap();
     compare(&[folder.path().join("changed.json")])
@@ -36,7 +38,7 @@ fn another_answer_or_record_is_a_difference() {
     for (from, to, verb) in
         [("STALE_MEMBER_EPOCH", "NONE", "answers"), ("\"previous\":", "\"previous\":7", "writes")]
     {
-        let (code, said) = compare_changed(from, to);
+        let (code, said) = compare_changed(CASE, from, to);
         assert!(code == Some(1) && said.contains(&format!("Trial {verb}")), "{said}");
     }
 }
@@ -48,7 +50,7 @@ fn an_invalid_case_is_refused() {
         ("\"do\":\"describe\"", "\"do\":\"dance\"", "dance"),
         ("\"topicIds\":{\"a\"", "\"topicIds\":{\"z\"", "no entry a"),
     ] {
-        let (code, said) = compare_changed(from, to);
+        let (code, said) = compare_changed(CASE, from, to);
         assert!(code == Some(2) && said.contains(message), "{said}");
     }
 }

@@ -86,6 +86,7 @@ mod rules_decide;
 mod serve;
 mod session_files;
 mod settings;
+mod share_groups;
 mod shrink;
 #[path = "../size/mod.rs"]
 mod size;

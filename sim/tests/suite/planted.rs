@@ -107,6 +107,16 @@ fn each_planted_group_bug_violates_its_property() {
         ("targets-not-loaded", "complete-target"),
         ("group-write-unreplicated", "committed-group-state"),
         ("previous-epoch-fenced", "lost-heartbeat"),
+        ("acquired-twice", "share-single-holder"),
+        ("delivery-not-counted", "share-delivery-count"),
+        ("state-unreplicated", "share-durable-acknowledgement"),
+        ("states-not-loaded", "share-no-redelivery"),
+        ("start-passes-acquired", "share-start-offset"),
+        ("archived-early", "share-archive-cause"),
+        ("aborted-delivered", "share-committed-read"),
+        ("no-lock-limit", "share-lock-limit"),
+        ("snapshot-pruned", "share-stored-state"),
+        ("locks-never-expire", "share-progress"),
     ] {
         let release = trial::museum::planted::wing_of(mistake).newest();
         let is_found =

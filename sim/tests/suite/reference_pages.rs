@@ -61,6 +61,7 @@ fn rules_page(subject: Subject) -> Option<String> {
         Subject::Members => "group-members",
         Subject::Coordinators => "group-coordinator",
         Subject::Transactions => "transactions",
+        Subject::ShareGroups => "share-groups",
         Subject::Planted => return None,
     };
     Some(format!("reference/rules-{name}.md"))

@@ -200,6 +200,10 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
         (json!({ "set_quota": { "settings": { "producer_byte_rate": 1000 } } }), None),
         (json!({ "set_broker": { "settings": { "log.roll.ms": 60000 } } }), Some(false)),
         (json!({ "set_feature": { "feature": "transaction.version", "level": 2 } }), Some(false)),
+        (
+            json!({ "set_group": { "group": "g", "settings": { "share.auto.offset.reset": "earliest" } } }),
+            Some(false),
+        ),
         (json!({ "remove_voter": "controller-102" }), Some(false)),
         (json!({ "add_voter": "controller-102" }), Some(false)),
         (json!({ "unregister_broker": "broker-2" }), Some(false)),

@@ -25,6 +25,8 @@ const IN_GROUP_CASES: &str = "the recorded cases of `group_cases.rs` show each v
 const IN_GROUP_TESTS: &str =
     "no story reaches it; the coordinator's tests in `tests/consumer_groups.rs` show each value";
 
+const IN_SHARE_TESTS: &str = "no story reaches it; `cluster_tests/share_groups.rs` shows each value";
+
 const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
      shows it, and the producer has table tests";
 
@@ -36,6 +38,24 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         "log-size",
         &["32-bits", "64-bits"],
         "the values differ from 2 GiB on, which is above the size limit of a scenario",
+    ),
+    ("session-release", &["up-to-other-member", "all"], IN_SHARE_TESTS),
+    ("lag-after-reset", &["unknown", "known"], IN_SHARE_TESTS),
+    ("stored-start", &["last-write", "highest"], IN_SHARE_TESTS),
+    (
+        "lost-share-session",
+        &["unreported", "not-leader", "network-error"],
+        "the error that an application receives does not change the run",
+    ),
+    (
+        "suspect-records",
+        &["together"],
+        "in 4.1, the delivery count of share-groups/poison-record never rises",
+    ),
+    (
+        "new-share-session",
+        &["acknowledges", "fails-them"],
+        "the simulated application holds no records of a broker while its session with that broker is reset",
     ),
     ("failed-batch", &["last-error", "abortable"], TOLD_ALONE),
     (
@@ -398,7 +418,8 @@ fn every_rule_value_decides_a_scenario() {
     let mut never = Vec::new();
     // Skip the rules that have their own tests. The rule `planted` adds deliberate bugs that no Kafka release has, and
     // is tested in `planted.rs`. The rules of the KRaft quorum are also tested separately.
-    let left_out = [vec!["planted", "planted-in-groups"], quorum::names()].concat();
+    let left_out =
+        [vec!["planted", "planted-in-groups", "planted-in-share-groups"], quorum::names()].concat();
     let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
     for rule in rules {
         let (mentioning, others): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|one| one.mentions(&rule));

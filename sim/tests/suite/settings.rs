@@ -23,7 +23,7 @@ const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft",
 /// The only settings that this test allows to neither change a run nor cause a warning. The simulator merely checks
 /// that `broker.id` equals the number in the broker's name, such as 1 for `broker-1`. The others are limits for the
 /// settings of the broker, and for those that a real client gives to a group.
-const ONLY_CHECKED: [&str; 7] = [
+const ONLY_CHECKED: &[&str] = &[
     "broker.id",
     "group.consumer.max.assignment.interval.ms",
     "group.consumer.max.heartbeat.interval.ms",
@@ -31,6 +31,18 @@ const ONLY_CHECKED: [&str; 7] = [
     "group.consumer.min.assignment.interval.ms",
     "group.consumer.min.heartbeat.interval.ms",
     "group.consumer.min.session.timeout.ms",
+    "group.share.max.assignment.interval.ms",
+    "group.share.max.delivery.count.limit",
+    "group.share.max.heartbeat.interval.ms",
+    "group.share.max.partition.max.record.locks",
+    "group.share.max.record.lock.duration.ms",
+    "group.share.max.session.timeout.ms",
+    "group.share.min.assignment.interval.ms",
+    "group.share.min.delivery.count.limit",
+    "group.share.min.heartbeat.interval.ms",
+    "group.share.min.partition.max.record.locks",
+    "group.share.min.record.lock.duration.ms",
+    "group.share.min.session.timeout.ms",
 ];
 
 /// The only topic setting that changes a log but has no broker setting as its default.

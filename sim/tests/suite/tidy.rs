@@ -175,6 +175,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["raft"],
     &["quorum"],
     &["controller"],
+    &["share"],
     &["group"],
     &["transaction"],
     &["broker"],

@@ -393,6 +393,11 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("not the leader", Voter, change_voter(api), NotLeaderOrFollower),
             ("kraft.version 0", Quorum, change_voter(api), UnsupportedVersion),
         ],
+        // `share_groups.rs` and the recorded cases of share groups test these.
+        ApiKey::ShareGroupHeartbeat | ApiKey::ShareGroupDescribe | ApiKey::ShareFetch | ApiKey::ShareAcknowledge
+        | ApiKey::InitializeShareGroupState | ApiKey::ReadShareGroupState | ApiKey::WriteShareGroupState
+        | ApiKey::DeleteShareGroupState | ApiKey::ReadShareGroupStateSummary | ApiKey::DescribeShareGroupOffsets
+        | ApiKey::AlterShareGroupOffsets | ApiKey::DeleteShareGroupOffsets => Vec::new(),
         // ZooKeeper's protocol is not an API of Kafka, so it has no test cases here.
         ApiKey::ZooKeeper => Vec::new(),
     }
@@ -444,6 +449,7 @@ fn run<N: Node>(
             !cases.is_empty()
                 || matches!(api, ApiKey::DescribeAcls | ApiKey::DescribeLogDirs | ApiKey::ListGroups)
                 || *api == ApiKey::SaslHandshake
+                || api.name().contains("Share")
                 || matches!(api, ApiKey::ZooKeeper | ApiKey::ApiVersions | ApiKey::DescribeCluster),
             "{api:?} has no case"
         );

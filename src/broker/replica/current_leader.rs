@@ -12,7 +12,11 @@ impl ReplicaManager {
     /// Returns the partition's current leader for an error response, if `error` is NOT_LEADER_OR_FOLLOWER or
     /// FENCED_LEADER_EPOCH. Takes the leader from this broker's replica if there is one, otherwise from the metadata
     /// cache.
-    pub(super) fn current_leader(&self, tp: TopicPartition, error: KafkaError) -> Option<CurrentLeader> {
+    pub(in crate::broker) fn current_leader(
+        &self,
+        tp: TopicPartition,
+        error: KafkaError,
+    ) -> Option<CurrentLeader> {
         if !matches!(error, KafkaError::NotLeaderOrFollower | KafkaError::FencedLeaderEpoch) {
             return None;
         }

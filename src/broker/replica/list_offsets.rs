@@ -116,6 +116,18 @@ impl ReplicaManager {
         }
     }
 
+    /// Looks up an offset for a share-partition, as for a consumer that reads uncommitted records.
+    pub(in crate::broker) fn offset_for(
+        &mut self,
+        tp: TopicPartition,
+        query: OffsetQuery,
+        epoch: Option<LeaderEpoch>,
+        env: &mut Env<'_>,
+    ) -> Result<Offset, crate::error::ErrorCode> {
+        let listed = self.list_offset(tp, query, epoch, (BrokerId::NONE, false), i16::MAX, env)?;
+        Ok(Some(listed.offset).filter(|offset| offset.0 >= 0).ok_or(KafkaError::OffsetNotAvailable)?)
+    }
+
     fn list_offset(
         &mut self,
         tp: TopicPartition,

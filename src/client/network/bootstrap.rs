@@ -118,7 +118,7 @@ impl NetworkClient {
             let connection = &self.connections[index];
             if connection.is_open() && self.is_for_data(&connection.route) {
                 env.push(Effect::Disconnect { to: connection.route.node, channel: Channel::Data });
-                self.on_disconnect(index, Loss::Rebootstrap, env);
+                self.on_disconnect(index, Loss::OnPurpose, env);
             }
         }
         self.rebootstrap(env);

@@ -84,6 +84,9 @@ impl Operation<'_, '_> {
     /// Creates the consumer group, in place of the classic group with its id if there is one.
     pub(super) fn become_consumer_group(&mut self) -> Result<(), Refusal> {
         let refusal = |message| Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message);
+        if self.coordinator.share_group(self.name).is_some() {
+            return Err(refusal("The group is a share group."));
+        }
         let Some(classic) = self.coordinator.classic_group(self.name) else { return self.create() };
         if classic.state == GroupState::Empty {
             return self.delete_group().and_then(|()| self.create());

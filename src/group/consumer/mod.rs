@@ -42,9 +42,9 @@ mod state;
 
 pub(super) use classic::ClassicReply;
 pub use operation::Timeout;
-pub(super) use operation::{Task, TimerKey};
-pub(super) use state::Inconsistent;
+pub(super) use operation::{Operation, Refusal, Task, TimerKey, UNKNOWN_MEMBER};
 pub use state::{
     Assignment, ClassicProtocols, ConsumerGroup, ConsumerGroupState, ConsumerMember, Matches, MemberState,
     Owned, Partitions, Subscription,
 };
+pub(super) use state::{Inconsistent, by_topic};

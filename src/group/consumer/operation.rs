@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::group) struct Refusal(pub ErrorCode, pub &'static str);
 
-pub(super) const UNKNOWN_MEMBER: Refusal =
+pub(in crate::group) const UNKNOWN_MEMBER: Refusal =
     Refusal(ErrorCode::UNKNOWN_MEMBER_ID, "The group has no such member.");
 
 /// A time limit of a member of a consumer group. A member that exceeds one is removed.
@@ -193,10 +193,12 @@ impl GroupCoordinator {
         self.shards.timers.get(&(name.clone(), Some((id.clone(), timeout))))
     }
 
-    /// Restarts the session of a member of a consumer group, unless it has left temporarily.
+    /// Restarts the session of a member of a consumer group or a share group, unless it has left temporarily.
     pub(crate) fn renew_session(&mut self, name: &Name, id: &Name, now: Time) {
         let member = self.consumer_group(name).and_then(|group| group.members.get(id));
-        if let Some(span) = member.filter(|it| it.assignment.epoch >= 0).map(|it| self.session_of(name, it)) {
+        let shared = self.share_group(name).filter(|group| group.members.contains_key(id));
+        let span = member.filter(|it| it.assignment.epoch >= 0).map(|it| self.session_of(name, it));
+        if let Some(span) = span.or_else(|| shared.map(|_| self.share_config(name).session_timeout)) {
             self.start_timeout((name, id), Timeout::Session, now + span);
         }
     }

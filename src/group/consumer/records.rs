@@ -16,6 +16,7 @@
 use super::state::{
     Assignment, ClassicProtocols, Matches, MemberState, Owned, Partitions, Subscription, TopicSizes, by_topic,
 };
+use crate::coordinator::encoding::{end, nested, read_end, write_list};
 use crate::group::Name;
 use crate::ids::TopicId;
 use crate::messages::schema::{Malformed, Reader, Writer};
@@ -160,39 +161,7 @@ impl Record {
     }
 }
 
-/// Returns the bytes of a tagged field.
-fn nested(write: impl FnOnce(&mut Writer)) -> Bytes {
-    let mut writer = Writer::flexible();
-    write(&mut writer);
-    writer.finish()
-}
-
-/// Ends a struct. No struct of these records has another tag than 0.
-fn end(writer: &mut Writer, tagged: Option<Bytes>) {
-    writer.tagged_fields(tagged.map(|bytes| (0, bytes)).as_slice());
-}
-
-/// Reads the end of a struct, and its field with the tag 0.
-fn read_end<T>(
-    reader: &mut Reader,
-    read: impl Fn(&mut Reader) -> Result<T, Malformed>,
-) -> Result<Option<T>, Malformed> {
-    let mut value = None;
-    reader.tagged_fields(|tag, mut field| {
-        if tag == 0 {
-            value = Some(read(&mut field)?);
-        }
-        Ok(())
-    })?;
-    Ok(value)
-}
-
-fn write_list<T>(writer: &mut Writer, all: impl ExactSizeIterator<Item = T>, write: impl Fn(&mut Writer, T)) {
-    writer.length(all.len());
-    all.for_each(|one| write(writer, one));
-}
-
-fn write_partitions<'a>(
+pub(in crate::group) fn write_partitions<'a>(
     writer: &mut Writer,
     all: impl Iterator<Item = &'a (TopicId, i32)>,
     epochs: Option<&Owned>,
@@ -210,7 +179,7 @@ fn write_partitions<'a>(
 }
 
 /// Reads partitions. Those without an epoch of their own get `epoch`.
-fn read_partitions(reader: &mut Reader, epoch: i32) -> Result<Owned, Malformed> {
+pub(in crate::group) fn read_partitions(reader: &mut Reader, epoch: i32) -> Result<Owned, Malformed> {
     let mut owned = Owned::new();
     reader.list(|reader| {
         let (id, numbers) = (TopicId(reader.uuid()?), reader.list(Reader::int32)?);
@@ -273,7 +242,7 @@ fn read_subscription(reader: &mut Reader) -> Result<Subscription, Malformed> {
 }
 
 /// Reads an epoch, and the number in its tagged field.
-fn read_number(reader: &mut Reader) -> Result<(i32, Option<i64>), Malformed> {
+pub(in crate::group) fn read_number(reader: &mut Reader) -> Result<(i32, Option<i64>), Malformed> {
     Ok((reader.int32()?, read_end(reader, Reader::int64)?))
 }
 

@@ -70,7 +70,7 @@ impl GroupCoordinator {
     /// Runs the task of a timer. If its write fails, the timer fires again.
     pub(in crate::group) fn run_task(&mut self, key: TimerKey, task: Task, env: &mut Env<'_>) {
         let (name, limit) = key.clone();
-        let Some(group) = self.consumer_group(&name) else { return };
+        let Some(group) = self.consumer_group(&name) else { return self.expire_share_member(key, task, env) };
         let outcome = match (&task, limit) {
             (Task::Match(patterns), _) => {
                 self.operate(&name, env, |operation| operation.match_patterns(patterns).map(|()| None))
@@ -120,6 +120,16 @@ impl GroupCoordinator {
 
     /// Gives each member of a loaded group a whole session, and a whole rebalance timeout if it is revoking.
     pub(in crate::group) fn start_loaded_timeouts(&mut self, name: &Name, now: Time) {
+        if let Some(group) = self.share_group(name) {
+            for id in Vec::from_iter(group.members.keys().cloned()) {
+                self.start_timeout(
+                    (name, &id),
+                    Timeout::Session,
+                    now + self.share_config(name).session_timeout,
+                );
+            }
+            self.shards.initializing_since.insert(name.clone(), now);
+        }
         let session = self.time_of(name, GroupTime::SessionTimeout);
         for (id, member) in self.consumer_group(name).map(|group| group.members.clone()).unwrap_or_default() {
             self.start_timeout((name, &id), Timeout::Session, now + session);

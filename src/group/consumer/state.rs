@@ -380,7 +380,9 @@ impl ConsumerGroup {
 }
 
 /// Groups sorted partitions by topic, in the order of a Java map of topic ids.
-pub(super) fn by_topic<'a>(partitions: impl IntoIterator<Item = &'a (TopicId, i32)>) -> TopicPartitions {
+pub(in crate::group) fn by_topic<'a>(
+    partitions: impl IntoIterator<Item = &'a (TopicId, i32)>,
+) -> TopicPartitions {
     let mut numbers = BTreeMap::<TopicId, Vec<i32>>::new();
     partitions.into_iter().for_each(|(id, number)| numbers.entry(*id).or_default().push(*number));
     let ids = HashOrder::Java.keys(numbers.keys().copied());

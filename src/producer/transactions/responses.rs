@@ -39,7 +39,7 @@ impl Producer {
                     let requests = &mut self.transactions_mut().requests;
                     match kind {
                         CoordinatorType::Group => requests.of_group = Some((key.clone(), node)),
-                        CoordinatorType::Transaction => {
+                        CoordinatorType::Transaction | CoordinatorType::Share => {
                             requests.coordinator = Some(node);
                             let transactional_id = key.clone();
                             env.note(|| {

@@ -7,9 +7,9 @@ use crate::ids::Offset;
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::ApiKey;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use crate::wire::Refusal;
 use std::ops::RangeInclusive;
 
 /// The first version in which a supported feature can have the minimum level 0 (KAFKA-17492).

@@ -33,21 +33,22 @@ pub(super) fn heartbeat(request: &Struct, context: &mut Context<'_>) -> Result<T
     if heartbeat.epoch == JOIN && context.is_memory_full() {
         return Ok(Translation::immediate(fields! { ErrorCode: COORDINATOR_IS_FULL }));
     }
-    Ok(Translation::one(heartbeat, |response: ConsumerGroupHeartbeatResponse, _| {
-        let assignment = response.assignment.map(|assignment| {
-            let topics =
-                assignment.into_iter().map(|(id, numbers)| fields! { TopicId: id, Partitions: numbers });
-            fields! { TopicPartitions: topics.collect::<Vec<_>>() }
-        });
-        fields! {
-            ErrorCode: response.error,
-            ErrorMessage: response.message,
-            MemberId: response.member,
-            MemberEpoch: response.epoch,
-            HeartbeatIntervalMs: response.interval.millis() as i32,
-            Assignment: assignment,
-        }
-    }))
+    Ok(Translation::one(heartbeat, |response, _| heartbeat_response(response)))
+}
+
+pub(super) fn heartbeat_response(response: ConsumerGroupHeartbeatResponse) -> Struct {
+    let assignment = response.assignment.map(|assignment| {
+        let topics = assignment.into_iter().map(|(id, numbers)| fields! { TopicId: id, Partitions: numbers });
+        fields! { TopicPartitions: topics.collect::<Vec<_>>() }
+    });
+    fields! {
+        ErrorCode: response.error,
+        ErrorMessage: response.message,
+        MemberId: response.member,
+        MemberEpoch: response.epoch,
+        HeartbeatIntervalMs: response.interval.millis() as i32,
+        Assignment: assignment,
+    }
 }
 
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
@@ -75,11 +76,12 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     }))
 }
 
+pub(super) fn named_assignment(partitions: NamedPartitions) -> Struct {
+    let topic = |(id, topic, numbers): (TopicId, Topic, Vec<i32>)| fields! { TopicId: id, TopicName: topic.name(), Partitions: numbers };
+    fields! { TopicPartitions: partitions.into_iter().map(topic).collect::<Vec<_>>() }
+}
+
 fn member(member: DescribedConsumer) -> Struct {
-    let assignment = |partitions: NamedPartitions| {
-        let topic = |(id, topic, numbers): (TopicId, Topic, Vec<i32>)| fields! { TopicId: id, TopicName: topic.name(), Partitions: numbers };
-        fields! { TopicPartitions: partitions.into_iter().map(topic).collect::<Vec<_>>() }
-    };
     fields! {
         MemberId: member.member,
         InstanceId: member.instance,
@@ -89,8 +91,8 @@ fn member(member: DescribedConsumer) -> Struct {
         ClientHost: member.host,
         SubscribedTopicNames: member.topics,
         SubscribedTopicRegex: member.pattern.unwrap_or_default(),
-        Assignment: assignment(member.assignment),
-        TargetAssignment: assignment(member.target),
+        Assignment: named_assignment(member.assignment),
+        TargetAssignment: named_assignment(member.target),
         MemberType: i8::from(!member.is_classic),
     }
 }

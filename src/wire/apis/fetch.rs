@@ -239,7 +239,7 @@ impl Fetch {
 }
 
 /// Returns the bytes of the batches: an encoded header and the shared record bytes of each.
-fn pieces(batches: Vec<RecordBatch>) -> Value {
+pub(super) fn pieces(batches: Vec<RecordBatch>) -> Value {
     let mut headers = Vec::with_capacity(batches.iter().map(|batch| batch.header.length()).sum());
     for batch in &batches {
         headers.extend_from_slice(&batch.header.encode()[..batch.header.length()]);

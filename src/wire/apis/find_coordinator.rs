@@ -4,6 +4,7 @@ use super::{Translation, default_message};
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
+use crate::messages::ApiKey;
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
@@ -32,8 +33,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let key_type = match request.i8("KeyType") {
         0 => CoordinatorType::Group,
         1 => CoordinatorType::Transaction,
+        2 if version >= HAS_SHARE_KEYS && ApiKey::ShareFetch.newest_version(release).is_some() => {
+            CoordinatorType::Share
+        }
         other => {
-            // Share groups are not simulated, so no key of theirs is valid.
             let is_share = other == 2 && release.is_in(KNOWS_SHARE_KEYS);
             let error = match is_share && version >= HAS_SHARE_KEYS && release.is_in(LACKS_SHARE_COORDINATOR)
             {

@@ -20,6 +20,8 @@ mod produce;
 #[cfg(test)]
 mod records_tests;
 mod sasl_handshake;
+mod share_fetch;
+mod share_groups;
 mod topics;
 mod transactions;
 
@@ -71,6 +73,14 @@ const APIS: &[Api] = &[
     Api::new(ApiKey::EndTxn, transactions::end),
     Api::new(ApiKey::DescribeTransactions, transactions::describe),
     Api::new(ApiKey::ListTransactions, transactions::list),
+    // APIs of share groups.
+    Api::new(ApiKey::ShareGroupHeartbeat, share_groups::heartbeat),
+    Api::new(ApiKey::ShareGroupDescribe, share_groups::describe),
+    Api::new(ApiKey::ShareFetch, share_fetch::fetch),
+    Api::new(ApiKey::ShareAcknowledge, share_fetch::acknowledge),
+    Api::new(ApiKey::DescribeShareGroupOffsets, share_groups::describe_offsets),
+    Api::new(ApiKey::AlterShareGroupOffsets, share_groups::alter_offsets),
+    Api::new(ApiKey::DeleteShareGroupOffsets, share_groups::delete_offsets),
     // APIs for configs and cluster administration.
     Api::new(ApiKey::DescribeConfigs, configs::describe),
     Api::new(ApiKey::AlterConfigs, configs::alter),

@@ -51,6 +51,8 @@ pub enum AnyProfile {
     Basic(Profile),
     Log,
     Load,
+    /// Share groups.
+    Share,
 }
 
 impl Convert for AnyProfile {
@@ -61,6 +63,7 @@ impl Convert for AnyProfile {
             AnyProfile::Basic(profile) => profile.working(),
             AnyProfile::Log => working::Profile::Log,
             AnyProfile::Load => working::Profile::Load,
+            AnyProfile::Share => working::Profile::Share,
         }
     }
 
@@ -68,6 +71,7 @@ impl Convert for AnyProfile {
         match profile {
             working::Profile::Log => AnyProfile::Log,
             working::Profile::Load => AnyProfile::Load,
+            working::Profile::Share => AnyProfile::Share,
             basic => AnyProfile::Basic(Profile::same_as(basic).expect("`AnyProfile` has every profile")),
         }
     }

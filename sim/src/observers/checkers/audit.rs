@@ -67,6 +67,8 @@ pub struct Audit {
     pub missed_tombstones: Vec<MissedTombstone>,
     /// What has become of the records that a test of a real application has reported.
     pub(crate) application: Option<super::external::ApplicationAccount>,
+    /// What has become of the records in each share group.
+    pub(crate) shares: Vec<super::share::account::ShareAccount>,
 }
 
 /// One or more records that an application was scheduled to produce, but had not sent by the end of the run.

@@ -33,11 +33,13 @@ pub mod excuse;
 pub(crate) mod external;
 pub mod from_scratch;
 pub mod ledger;
+mod list;
 pub mod memory;
 pub(crate) mod not_judged;
 pub mod properties;
 mod quorum_change;
 mod replica_change;
+pub(crate) mod share;
 mod spans;
 mod stored_logs;
 #[cfg(test)]
@@ -56,6 +58,8 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Time;
 use ledger::Ledger;
+pub use list::PROPERTIES;
+use list::PropertyIndex;
 use memory::committed_log::CommittedLog;
 use memory::history::History;
 use memory::{clocks, groups_seen, quorum_seen};
@@ -97,89 +101,6 @@ pub struct PropertyInfo {
     pub source: &'static str,
     /// The exceptions to the property, as text for the documentation: situations that do not count as violations.
     pub excused: &'static str,
-}
-
-/// Takes a list of modules, one for each checked property. Defines the list of all properties (`PROPERTIES`), and an
-/// enum that gives each property's index in that list.
-macro_rules! properties {
-    ($($module:ident,)*) => {
-        /// All properties, in the order in which the documentation lists them.
-        pub const PROPERTIES: &[PropertyInfo] = &[$($module::INFO,)*];
-
-        /// The index of each property in `PROPERTIES`, by the name of its module.
-        #[allow(non_camel_case_types, reason = "the variants are named after modules")]
-        enum PropertyIndex { $($module,)* }
-    };
-}
-
-properties! {
-    leader_completeness,
-    candidate_completeness,
-    weak_isr,
-    log_matching,
-    prefix_per_epoch,
-    epoch_monotone,
-    one_leader_per_epoch,
-    one_active_controller,
-    bounds,
-    high_watermark_monotone,
-    end_offset_monotone,
-    quorum_superset,
-    isr_subset,
-    eligible_isr,
-    min_isr_high_watermark,
-    acked_durable,
-    definite_error,
-    consistent_read,
-    read_below_high_watermark,
-    no_silent_gap,
-    offset_unique,
-    producer_order,
-    isr_refills,
-    high_watermark_arrives,
-    exactly_once_append,
-    leader_arrives,
-    sends_are_answered,
-    consumers_arrive,
-    restart_keeps,
-    isr_entry,
-    isr_shrinks,
-    own_orders,
-    stopped_in_turn,
-    appended_once,
-    reset_for_cause,
-    completable_produce,
-    start_as_ordered,
-    start_is_told,
-    log_start_arrives,
-    fetch_progress,
-    group_converges,
-    bounded_poll_rate,
-    consumer_progress,
-    single_owner,
-    coordinator_loads,
-    committed_offset_owner,
-    one_member_per_instance,
-    at_least_once,
-    one_quorum_leader,
-    committed_metadata,
-    quorum_high_watermark,
-    unfenced_isr,
-    metadata_arrives,
-    committed_read,
-    whole_transaction,
-    fenced_producer,
-    stable_offset_monotone,
-    stable_offset_arrives,
-    exactly_one_result,
-    retention_allows,
-    compaction_keeps_latest,
-    compacted_replicas_agree,
-    committed_group_state,
-    complete_target,
-    group_epoch_monotone,
-    lost_heartbeat,
-    needed_revocation,
 }
 
 /// A violation as a checker reports it, before duplicates are removed.
@@ -296,6 +217,7 @@ pub struct Checks {
     groups: groups_seen::GroupsSeen,
     one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
     at_least_once: at_least_once::AtLeastOnce,
+    shares: Arc<share::SharesSeen>,
     client_side: client_side::ClientSide,
     stable_offset_monotone: stable_offset_monotone::StableOffsetMonotone,
     moved_clocks: Arc<isr_shrinks::Moved>,
@@ -330,6 +252,7 @@ impl Default for Checks {
             groups: Default::default(),
             one_member_per_instance: Default::default(),
             at_least_once: Default::default(),
+            shares: Arc::default(),
             client_side: Default::default(),
             stable_offset_monotone: Default::default(),
             moved_clocks: Arc::default(),
@@ -645,7 +568,7 @@ impl Checks {
     /// Checks the properties that can be decided only at the end of the run.
     pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &audit::Audit) {
         let mut findings = Vec::new();
-        let Checks { force, history, ledger, groups, consumed, clocks, .. } = self;
+        let Checks { force, history, ledger, groups, consumed, clocks, shares, .. } = self;
         let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
         acked_durable::finish(audit, history, &mut context);
         definite_error::finish(audit, history, &mut context);
@@ -658,6 +581,7 @@ impl Checks {
         group_converges::finish(groups, history, &mut context);
         consumer_progress::finish(groups, history, &mut context);
         fetch_progress::finish(history, &mut context);
+        shares.finish(history, &mut context);
         metadata_arrives::finish(&mut context);
         whole_transaction::finish(audit, consumed, history, clocks, &mut context);
         stable_offset_arrives::finish(history, &mut context);

@@ -77,6 +77,9 @@ impl Checks {
                 .release_dependent
                 .iter()
                 .filter(|name| !(nodes.has_zookeeper() && OF_KRAFT.contains(name)))
+                .filter(|name| {
+                    !name.starts_with("share-") || self.shared_partitions().any(|(of, _)| of == partition)
+                })
             {
                 add(property, Some("not guaranteed in every release of this run"));
             }

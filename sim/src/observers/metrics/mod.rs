@@ -271,7 +271,9 @@ impl MemberSensors {
     fn on_request(&mut self, request: &Request, of: NodeId) {
         match request {
             Request::JoinGroup(_) | Request::SyncGroup(_) => self.joining_with = Some(of),
-            Request::Heartbeat(_) | Request::ConsumerGroupHeartbeat(_) => self.heartbeats += 1,
+            Request::Heartbeat(_) | Request::ConsumerGroupHeartbeat(_) | Request::ShareGroupHeartbeat(_) => {
+                self.heartbeats += 1
+            }
             _ => {}
         }
     }

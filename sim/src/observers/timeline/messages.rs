@@ -9,6 +9,7 @@ use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::message_lines;
 use kafka::ids::NodeId;
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use kafka::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use std::collections::{BTreeMap, VecDeque};
@@ -185,10 +186,11 @@ fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
                         owned: None,
                         ..
                     })
+                    | Request::ShareGroupHeartbeat(ShareGroupHeartbeatRequest { epoch: 1.., .. })
                     | Request::BrokerHeartbeat(_)
                     | Request::Metadata(_)
                     | Request::FindCoordinator(_)
-            );
+            ) || matches!(request, Request::ShareFetch(it) if it.session.acknowledgements.is_empty());
             Some(MessageFact { to: *to, event: *event, is_idle })
         }
         Fact::Response { to, response, event } => {
@@ -202,6 +204,14 @@ fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
                 Response::Heartbeat(answer) => answer.error.is_none(),
                 Response::ConsumerGroupHeartbeat(answer) => {
                     answer.error.is_none() && answer.assignment.is_none()
+                }
+                Response::ShareGroupHeartbeat(answer) => {
+                    answer.0.error.is_none() && answer.0.assignment.is_none()
+                }
+                Response::ShareFetch(answer) => {
+                    let is_empty =
+                        answer.fetched.values().all(|it| it.as_ref().is_ok_and(|it| it.acquired.is_empty()));
+                    is_empty && answer.session.error.is_none() && answer.session.results.is_empty()
                 }
                 Response::BrokerHeartbeat(_) | Response::Metadata(_) | Response::FindCoordinator(_) => true,
                 _ => false,

@@ -81,6 +81,11 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             }
             _ => fate,
         };
+        let is_kept = matches!(record.fate, RecordFate::Kept | RecordFate::Duplicate(_));
+        let offsets = record.offsets().filter(|_| is_kept);
+        let accounts = audit.shares.iter().filter(|account| account.partition == record.partition);
+        let shared = accounts.filter_map(|account| super::share_lines::fate_of(account, offsets.clone()?));
+        let fate = std::iter::once(fate).chain(shared).collect::<Vec<_>>().join("; ");
         let row = [label(&record), record.result.to_string(), copies, fate];
         if named(&record) {
             rows.push(row);

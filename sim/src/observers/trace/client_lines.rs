@@ -3,7 +3,7 @@
 
 use super::layout::few;
 use super::lines::{LineContext, Wording, epoch_of, listed, plain, story_line};
-use super::{Zoom, group_lines, quorum_lines, transaction_lines};
+use super::{Zoom, group_lines, quorum_lines, share_lines, transaction_lines};
 use crate::base::nodes::Process;
 use crate::base::record_name::RecordName;
 use kafka::command::Delivery;
@@ -193,6 +193,19 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         }
         ClientNote::Polls | ClientNote::PollReturned { .. } if context.closest < Zoom::Effects => {
             return None;
+        }
+        ClientNote::KilledByRecord { partition, offset } => {
+            plain(Zoom::Story, format!("dies while it processes offset {offset} of {partition}"))
+        }
+        ClientNote::LocksRenewed { records } => {
+            plain(Zoom::Story, format!("renews the locks of {}", share_lines::records(*records as u64)))
+        }
+        ClientNote::AcknowledgementFailed { partition, records, error } => {
+            let (records, error) = (share_lines::records(*records as u64), error.newest_name());
+            plain(Zoom::Story, format!("its acknowledgement of {records} of {partition} fails: {error}"))
+        }
+        ClientNote::ShareConsumerFailed { error } => {
+            plain(Zoom::Story, format!("cannot join its share group, and stops: {}", error.newest_name()))
         }
         ClientNote::Polls => plain(Zoom::Effects, "its application polls"),
         ClientNote::PollReturned { records } => {

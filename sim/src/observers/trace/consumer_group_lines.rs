@@ -18,6 +18,7 @@ fn epoch_reason(reason: EpochReason) -> &'static str {
         EpochReason::Subscription => "a member changes its subscription",
         EpochReason::Removed => "a member is gone",
         EpochReason::Topics => "a subscribed topic has changed",
+        EpochReason::Initialized => "partitions have been initialized",
         EpochReason::Pattern => "other topics match a pattern",
         _ => "the members prefer another assignor",
     }

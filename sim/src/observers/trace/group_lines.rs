@@ -323,7 +323,9 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
             (Zoom::Story, format!("group {group}: unloaded because another broker is now its coordinator"))
         }
         of_new_coordinator => {
-            let (zoom, text) = super::consumer_group_lines::note(of_new_coordinator, context);
+            let of_share_group = super::share_lines::note(of_new_coordinator, context);
+            let (zoom, text) = of_share_group
+                .unwrap_or_else(|| super::consumer_group_lines::note(of_new_coordinator, context));
             (zoom, format!("group {group}: {text}"))
         }
     }
@@ -372,6 +374,7 @@ pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, codes: &ErrorC
 pub(super) fn find_coordinator(find: &FindCoordinatorRequest) -> String {
     match find.key_type {
         CoordinatorType::Group => format!("group {}", find.key),
+        CoordinatorType::Share => format!("share-partition {}", find.key),
         CoordinatorType::Transaction => format!("transactional id {id}", id = find.key),
     }
 }

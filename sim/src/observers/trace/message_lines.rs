@@ -4,6 +4,7 @@ use super::group_lines;
 use super::lines::isr;
 use super::names::Names;
 use super::quorum_lines;
+use super::share_lines;
 use super::transaction_lines;
 use crate::base::nodes::Nodes;
 use kafka::era::Era;
@@ -190,8 +191,7 @@ pub fn request(request: &Request, era: &Era) -> String {
             format!("{partition}: proposed ISR {new_isr}, state version {partition_epoch}")
         })),
         Request::ZooKeeper(zookeeper) => self::zookeeper(zookeeper, era),
-        #[allow(unreachable_patterns, reason = "this arm handles APIs that are added later")]
-        other => format!("{other:?}"),
+        other => share_lines::request(other).unwrap_or_else(|| format!("{other:?}")),
     };
     format!("{} {body}", request.api().name_in(era))
 }
@@ -412,8 +412,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             })),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),
-        #[allow(unreachable_patterns, reason = "this arm handles APIs that are added later")]
-        other => format!("{other:?}"),
+        other => share_lines::response(other, era).unwrap_or_else(|| format!("{other:?}")),
     };
     let api_name = response.api().map_or("no", |api| api.name_in(era));
     format!("{api_name} response: {body}")

@@ -356,7 +356,20 @@ impl Recorder {
     fn name_member(&mut self, node: NodeId, (group, member): (&str, &Arc<str>), nodes: &Nodes) {
         let known =
             nodes.broker(node).and_then(|broker| broker.groups().consumer_group(group)?.members.get(member));
-        known.into_iter().for_each(|known| self.news.named(member, &known.subscription.client));
+        let shared = || {
+            nodes
+                .broker(node)?
+                .groups()
+                .share_group(group)?
+                .members
+                .get(member)
+                .map(|it| &it.subscription.client)
+        };
+        known
+            .map(|it| &it.subscription.client)
+            .or_else(shared)
+            .into_iter()
+            .for_each(|client| self.news.named(member, client));
     }
 
     fn push(&mut self, entry: Entry) {

@@ -91,6 +91,9 @@ impl<'a> EffectContext<'a> {
         for (step, _) in &steps {
             match step.bare() {
                 Step::Subscribe(subscribe) => subscribers.extend(subscribe.by.0.iter().map(String::as_str)),
+                Step::ShareSubscribe(subscribe) => {
+                    subscribers.extend(subscribe.by.0.iter().map(String::as_str))
+                }
                 Step::Transform(transform) => subscribers.extend(transform.by.names()),
                 _ => {}
             }

@@ -14,8 +14,20 @@ fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
     client.spec.settings.get("group.id").map(|Setting(group)| group.as_str())
 }
 
-/// Checks that the consumer exists and has a `group.id`.
+/// Checks that a name is that of a consumer with a `group.id`, and not of a share consumer.
 pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
+    if names.share_consumers.contains(name) {
+        let problem = Problem::new(format!("{name} is a share consumer, to which this does not apply"));
+        return Err((
+            path.clone(),
+            problem.help("describe its application in `share_subscribe`, and use the condition `share`"),
+        ));
+    }
+    in_group(names, name, path)
+}
+
+/// Checks that the consumer exists and has a `group.id`.
+pub fn in_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     let mut consumers = names.clients.iter().filter(|client| client.kind == ClientKind::Consumer);
     if !consumers.clone().any(|client| client.name == name) {
         let problem = Problem::new(format!("there is no consumer `{name}`"))

@@ -116,6 +116,8 @@ pub struct Names {
     /// The number of distinct generated record keys: `key-0`, `key-1` and so on. This is the maximum over all `records`
     /// steps of the scenario.
     pub(in crate::scenarios) generated_keys: u32,
+    /// The consumers that a step makes share consumers.
+    pub(in crate::scenarios) share_consumers: BTreeSet<String>,
     /// The default configuration (`cluster.consumers`) for consumers that scenario steps use but the file does not
     /// declare.
     pub(super) consumers: ClientSpec,
@@ -168,7 +170,11 @@ impl Names {
         // Ignore an invalid value of `num.partitions` or `default.replication.factor` here. The error is reported
         // later, when all settings are validated.
         let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
-        let internal = [(OFFSETS_TOPIC, "offsets.topic"), (TRANSACTION_STATE_TOPIC, "transaction.state.log")];
+        let internal = [
+            (OFFSETS_TOPIC, "offsets.topic"),
+            (TRANSACTION_STATE_TOPIC, "transaction.state.log"),
+            (kafka::share::SHARE_STATE_TOPIC, "share.coordinator.state.topic"),
+        ];
         let internal_defaults = internal.map(|(topic, prefix)| {
             let partitions =
                 setting(&format!("{prefix}.num.partitions")).and_then(|value| value.parse().ok());

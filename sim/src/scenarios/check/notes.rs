@@ -62,6 +62,7 @@ impl ValidScenario {
         notes.extend(self.ambiguous_destinations());
         notes.extend(self.unused_load_buffer(eras));
         notes.extend(self.unused_group_settings(eras));
+        notes.extend(self.unused_share_settings());
         notes.extend(self.unused_throttles(eras));
         let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
         if with_quorum.is_empty() {
@@ -158,6 +159,26 @@ impl ValidScenario {
         let unused =
             given.into_iter().filter(|name| name.starts_with("group.consumer.") || OTHERS.contains(name));
         unused.map(|name| format!("{name} has no effect: no broker starts as Kafka 4.0 or later")).collect()
+    }
+
+    /// Returns a note for each setting of share groups that applies to no share consumer.
+    fn unused_share_settings(&self) -> Vec<String> {
+        let (shared, is_own) = (&self.names.share_consumers, |name: &&str| {
+            name.starts_with("share.") || name.starts_with("group.share.")
+        });
+        let others = self.names.clients.iter().filter(|client| !shared.contains(&client.name));
+        let mut unused = std::collections::BTreeSet::from_iter(
+            others.flat_map(|client| client.spec.settings.names()).filter(is_own),
+        );
+        unused.retain(|name| {
+            self.names
+                .clients
+                .iter()
+                .all(|it| !shared.contains(&it.name) || it.spec.settings.get(name).is_none())
+        });
+        let is_unused = shared.is_empty() && !self.names.has_real_clients;
+        unused.extend(self.scenario().cluster.settings.names().filter(is_own).filter(|_| is_unused));
+        unused.iter().map(|name| format!("{name} has no effect: it applies to no share consumer")).collect()
     }
 
     /// Returns the first broker that has its own value for `setting`, different from the shared value in

@@ -83,6 +83,12 @@ fn internal_topics(scenario: &Scenario, names: &Names, size: &mut Size, cluster:
             "transaction.state.log.num.partitions",
             "transaction.state.log.replication.factor",
         ),
+        (
+            kafka::share::SHARE_STATE_TOPIC,
+            !names.share_consumers.is_empty(),
+            "share.coordinator.state.topic.num.partitions",
+            "share.coordinator.state.topic.replication.factor",
+        ),
     ];
     let settings = all_of_broker(scenario, &names.brokers[0].name);
     let given = |name: &str| settings.iter().find(|(known, _)| known == name)?.1.trim().parse::<u64>().ok();

@@ -20,10 +20,12 @@ mod partitions;
 mod records;
 mod replicas;
 mod segments;
+mod share;
 mod transactions;
 
 pub use groups::LagIs;
 pub(in crate::scenarios) use made_of::check_all;
+pub(crate) use share::ShareIs;
 pub use {
     cluster::*, latest::LatestIs, log_dirs::*, measured::*, partitions::*, records::*, replicas::*,
     segments::SegmentsAre, transactions::*,
@@ -195,6 +197,9 @@ conditions! {
     /// The consumer group named in `of` has the given `state`, number of `members` or `generation`, according to its
     /// coordinator.
     Group(GroupIs) = "group";
+    /// In a share `group`, the partition `of` has this `start` offset, these numbers of `records` by their fate, or a
+    /// record with this many `deliveries`.
+    Share(ShareIs) = "share";
     /// The consumer named in `by` believes that it owns exactly the partitions listed in `is`, or exactly `count`
     /// partitions.
     Owns(OwnsIs) = "owns";

@@ -1,6 +1,7 @@
 //! Reporting on scenario runs: comparison with the expected result, printed runs and tables, comparisons between runs,
 //! and generated documentation pages.
 
+mod chapters;
 pub mod compare;
 pub mod course;
 pub mod deciding_rule;

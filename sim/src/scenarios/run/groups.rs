@@ -33,6 +33,8 @@ pub struct Applications {
     behaviours: BTreeMap<NodeId, Arc<ApplicationBehaviour>>,
     /// The subscription of each consumer.
     pub subscribed: BTreeMap<NodeId, MemberCommand>,
+    /// The subscription of each share consumer.
+    pub(in crate::scenarios) shared: BTreeMap<NodeId, kafka::share::ShareCommand>,
     /// For each consumer with a `group.id` that uses manual assignment (`assign()`): its partitions, and the position
     /// at which it starts to read each one.
     assigned: BTreeMap<NodeId, Vec<(TopicPartition, StartAt)>>,
@@ -151,6 +153,9 @@ impl Runner<'_> {
         }
         if let Some(command) = self.applications.subscribed.get(&node).cloned() {
             self.command_member(node, command);
+        }
+        if let Some(command) = self.applications.shared.get(&node).cloned() {
+            self.world.submit(node, NodeCommand::Share(command));
         }
         if let Some(partitions) = self.applications.assigned.get(&node).cloned() {
             self.world.submit(node, NodeCommand::Assign(partitions));

@@ -29,10 +29,12 @@ use kafka::config::BrokerConfig;
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, TopicPartition};
+use kafka::share::SHARE_STATE_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
 const TRANSACTIONS_FACTOR: &str = "transaction.state.log.replication.factor";
+const SHARES_FACTOR: &str = "share.coordinator.state.topic.replication.factor";
 const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
 
 /// Returns whether any client is a member of a consumer group, or commits offsets for one.
@@ -97,6 +99,19 @@ pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTo
     topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
 }
 
+/// Returns `__share_group_state` as a broker creates it, but with at most one replica for each broker.
+fn of_share_groups(config: &BrokerConfig, brokers: i16) -> InternalTopic {
+    let own = &config.share;
+    let settings = [
+        ("cleanup.policy", "delete".to_owned()),
+        ("compression.type", "producer".to_owned()),
+        ("min.insync.replicas", own.state_min_isr.to_string()),
+        ("retention.ms", "-1".to_owned()),
+        segment_setting(own.state_segment_bytes),
+    ];
+    topic(SHARE_STATE_TOPIC, own.state_partitions, own.state_replication_factor.min(brokers), &settings)
+}
+
 /// Returns the era of the scenario's first broker, its settings as the scenario gives them, and its configuration.
 fn first_broker(ready: &ValidScenario, era: &Era) -> (Era, Vec<(String, String)>, BrokerConfig) {
     let (scenario, broker) = (ready.scenario(), &ready.names.brokers[0]);
@@ -121,7 +136,7 @@ pub(super) fn declared(
     spec: &TopicSpec,
 ) -> (TopicSpec, Option<String>) {
     let mut spec = ready.names.declared_topic(name, spec);
-    if ![OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC].contains(&name) {
+    if !kafka::coordinator::is_internal(name) {
         return (spec, None);
     }
     let (_, given, mut config) = first_broker(ready, era);
@@ -137,8 +152,11 @@ pub(super) fn declared(
             Some(lowered(TRANSACTIONS_MIN_ISR, (*min_isr).into(), replicas, &format!("replicas of {name}")));
         *min_isr = replicas as u32;
     }
-    let of_kafka =
-        if name == OFFSETS_TOPIC { of_groups(&config, replicas) } else { of_transactions(&config, replicas) };
+    let of_kafka = match name {
+        OFFSETS_TOPIC => of_groups(&config, replicas),
+        SHARE_STATE_TOPIC => of_share_groups(&config, replicas),
+        _ => of_transactions(&config, replicas),
+    };
     for (setting, value) in of_kafka.settings {
         if !overrides(&spec, &setting) {
             spec.settings.0.push((setting, Setting(value)));
@@ -162,8 +180,9 @@ impl Setup {
         let is_listed = |topic: &str| scenario.cluster.topics.get(topic).is_some();
         let for_groups = has_groups(names) && !is_listed(OFFSETS_TOPIC);
         let for_transactions = has_transactions(names) && !is_listed(TRANSACTION_STATE_TOPIC);
+        let for_shares = !names.share_consumers.is_empty() && !is_listed(SHARE_STATE_TOPIC);
         let mut setup = Setup::default();
-        if !for_groups && !for_transactions {
+        if !for_groups && !for_transactions && !for_shares {
             return setup;
         }
         let (era, settings, mut config) = first_broker(ready, era);
@@ -182,6 +201,12 @@ impl Setup {
         for (is_needed, topic, setting, wanted) in [
             (for_groups, of_groups(&config, brokers), OFFSETS_FACTOR, offsets),
             (for_transactions, of_transactions(&config, brokers), TRANSACTIONS_FACTOR, transactions),
+            (
+                for_shares,
+                of_share_groups(&config, brokers),
+                SHARES_FACTOR,
+                config.share.state_replication_factor,
+            ),
         ] {
             if !is_needed {
                 continue;
@@ -215,9 +240,11 @@ fn lowered(setting: &str, default: i64, count: i16, counted: &str) -> String {
 pub(in crate::scenarios) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String> {
     let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
     let mut notes = Setup::of(ready, era).notes;
-    for (topic, prefix) in
-        [(OFFSETS_TOPIC, "offsets.topic."), (TRANSACTION_STATE_TOPIC, "transaction.state.log.")]
-    {
+    for (topic, prefix) in [
+        (OFFSETS_TOPIC, "offsets.topic."),
+        (TRANSACTION_STATE_TOPIC, "transaction.state.log."),
+        (SHARE_STATE_TOPIC, "share.coordinator.state.topic."),
+    ] {
         let settings_of = |broker: &str| {
             let mut settings = all_of_broker(scenario, broker);
             settings.retain(|(name, _)| name.starts_with(prefix));

@@ -48,6 +48,7 @@ impl Runner<'_> {
             let on_disk = |node, partition| ClusterView(&self.world).batches_on_disk(node, partition);
             let mut audit = Audit::new(&checks.history, &checks.ledger, nodes, &on_disk);
             audit.application = checks.application_account(&audit, &on_disk);
+            audit.shares = checks.share_accounts(nodes);
             audit
         };
         audit.never_sent = self.never_sent();

@@ -468,6 +468,7 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
             continue;
         }
         run.applications.subscribed.remove(&node);
+        run.applications.shared.remove(&node);
         run.command_member(node, command.clone());
     }
     Ok(())
@@ -478,7 +479,7 @@ impl Verb<Many<String>> for verb::Close {
         by.0.iter().enumerate().try_for_each(|(index, name)| {
             match names.is_producer(name) || ClientKind::of(name) == Some(ClientKind::Producer) {
                 true => names.declared(name, ClientKind::Producer, &path.index(index)).map(drop),
-                false => member(names, name, &path.index(index)),
+                false => crate::scenarios::check::members::in_group(names, name, &path.index(index)),
             }
         })
     }
@@ -491,6 +492,7 @@ impl Verb<Many<String>> for verb::Close {
         let is_out = |node: &NodeId| {
             !run.ready.names.is_producer(run.world.nodes.name(*node))
                 && !run.applications.subscribed.contains_key(node)
+                && !run.applications.shared.contains_key(node)
         };
         no_effect(run, by, is_out, |consumer| format!("{consumer} has no subscription"))
     }

@@ -11,6 +11,7 @@ use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::Span;
 use crate::simulation::instances::{InstanceFault, InstanceId, MOST_INSTANCES, RESTART_DELAY};
 use crate::simulation::request_faults::Action;
+use kafka::messages::ApiKey;
 use kafka::messages::error_response::REFUSABLE;
 use kafka::time::Micros;
 use schemars::JsonSchema;
@@ -30,8 +31,8 @@ pub(crate) struct InstanceStep {
     /// The fault happens once, before the next request of this API arrives. Default: at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// The fault happens once, just after the next request of this API has succeeded. A Fetch request must have
-    /// returned records.
+    /// The fault happens once, just after the next request of this API has succeeded. A Fetch or ShareFetch request
+    /// must have returned records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
     /// A topic that the request must name. Default: any topic.
@@ -93,7 +94,11 @@ impl InstanceStep {
                 Problem::new("this step needs instances of a service, and there is none").help(help),
             ));
         }
-        self.filter().check(REFUSABLE, names, path)?;
+        self.filter().check(
+            &[REFUSABLE, &[ApiKey::ShareFetch, ApiKey::ShareAcknowledge]].concat(),
+            names,
+            path,
+        )?;
         match (kind, self.instance, self.span) {
             (_, Some(number), _) if !(1..=MOST_INSTANCES).contains(&number) => {
                 fail("instance", &format!("instances have the numbers 1 to {MOST_INSTANCES}"))

@@ -30,6 +30,7 @@ mod records;
 mod requests;
 mod restarts;
 pub(crate) mod service;
+mod share;
 mod skip;
 mod throttles;
 pub(in crate::scenarios) mod time;
@@ -57,6 +58,7 @@ pub use {
     restarts::*, skip::*, throttles::*, time::*, transactions::*,
 };
 
+pub(crate) use share::{SetGroup, ShareSubscribe};
 pub(crate) use {instances::InstanceStep, requests::Respond, requests::Victim, service::Service};
 
 /// The kind of action that a scenario step performs.
@@ -490,6 +492,11 @@ verbs! {
     /// Sets or removes the quotas of the client id `client_id`, or the default quotas of all client ids. Each
     /// broker enforces a quota separately.
     SetQuota(SetQuota) = "set_quota", Operator;
+    /// Changes the `settings` of a consumer group or a share group, from Kafka 4.0 on.
+    SetGroup(SetGroup) = "set_group", Operator;
+    /// The consumers in `by` become share consumers, join their share group, and read the topics in `to`. The other
+    /// keys describe their application. `close` ends it.
+    ShareSubscribe(ShareSubscribe) = "share_subscribe", Application;
     /// In `trial serve`, lets a duration pass at once instead of in real time. The group members of real clients
     /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
     /// the step is the same as `run_for`.

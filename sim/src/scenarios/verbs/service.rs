@@ -330,8 +330,9 @@ impl Service {
     fn missing(&self, run: &Runner<'_>) -> Option<String> {
         let instances = &run.world.instances;
         let mut partitions = run.world.nodes.control_plane().partitions().into_iter();
-        let unread = partitions
-            .find(|of| self.fed().any(|topic| topic == of.topic) && instances.fetch_offset(*of).is_none());
+        let is_shared = |of| run.world.checks.shared_partitions().any(|(shared, _)| shared == of);
+        let is_read = |of| instances.fetch_offset(of).is_some() || is_shared(of);
+        let unread = partitions.find(|of| self.fed().any(|topic| topic == of.topic) && !is_read(*of));
         let unconnected = instances.unconnected().next().filter(|_| !self.is_test());
         let unconnected = unconnected.map(|instance| format!("{instance} has not connected"));
         unconnected.or(unread.map(|partition| format!("no instance has fetched {partition}")))

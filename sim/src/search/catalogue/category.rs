@@ -75,6 +75,7 @@ impl BugCategory {
         let is_possible = match rule.subject {
             Subject::Compacting => self == BugCategory::Replication,
             Subject::Transactions => self != BugCategory::Quorum,
+            Subject::ShareGroups => false,
             _ => true,
         };
         is_possible && (!is_of_quorum || matches!(self, BugCategory::Quorum | BugCategory::Transactions))

@@ -59,8 +59,8 @@ const NEEDS_LOG_PROFILE: &str = "To trigger the bug, a scenario needs retention,
      directories. The random scenarios of `trial museum` use none of these, but those of \
      `trial explore --profile log` do.";
 
-/// Why the bug catalogue's trials cannot find a bug of the group coordinator of Kafka 4.0.
-const NEEDS_NEW_COORDINATOR: &str = "To trigger the bug, a scenario needs a consumer group in Kafka 4.0 or 4.1. The \
+/// Why the bug catalogue's trials cannot find a bug of the group coordinator of Kafka 4.0, or of share groups.
+const NEEDS_NEW_COORDINATOR: &str = "To trigger the bug, a scenario needs a group in Kafka 4.0 or 4.1. The \
      random scenarios of `trial museum` have groups only in releases with ZooKeeper.";
 
 /// All Kafka bugs in the catalogue. New bugs are appended, because `tools/time-to-find.py` groups bugs by position.
@@ -240,6 +240,8 @@ pub const FLAWS: &[Flaw] = &[
         Rule("loaded-owners", "newer-wins"),
         NEEDS_NEW_COORDINATOR
     ),
+    flaw!("share-groups/one-slow-record", Rule("lock-limit", "within-fetch"), NEEDS_NEW_COORDINATOR),
+    flaw!("share-groups/start-inside-a-batch", Rule("start-within-batch", "from-start"), NEEDS_NEW_COORDINATOR),
 ];
 
 impl Flaw {
@@ -290,7 +292,7 @@ impl Flaw {
     /// Returns the category whose trials look for this bug.
     pub(crate) fn category(&self) -> BugCategory {
         match self.mended_by {
-            _ if self.scenario.starts_with("quorum/") || self.scenario.starts_with("consumer-protocol/") => {
+            _ if ["quorum/", "consumer-protocol/", "share-groups/"].iter().any(|it| self.scenario.starts_with(it)) => {
                 BugCategory::Quorum
             }
             _ if self.scenario.starts_with("transactions/") => BugCategory::Transactions,

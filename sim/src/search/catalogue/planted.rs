@@ -16,14 +16,18 @@ use kafka::rules::{RuleValue, Rules};
 
 /// The names of the simulator switches that deliberately add a bug to the simulated Kafka. Each name is paired with the
 /// bug category, such as replication, whose trials should detect the added bugs.
-const RULES: [(&str, BugCategory); 3] = [
+const RULES: [(&str, BugCategory); 4] = [
     ("planted", BugCategory::Replication),
     ("planted-in-quorum", BugCategory::Quorum),
     (IN_GROUPS, BugCategory::Quorum),
+    (IN_SHARE_GROUPS, BugCategory::Quorum),
 ];
 
 /// The bugs of the new group coordinator need the releases of the category `Quorum`, but the profile `groups`.
 const IN_GROUPS: &str = "planted-in-groups";
+
+/// The rule whose bugs only the profile `share` can find.
+const IN_SHARE_GROUPS: &str = "planted-in-share-groups";
 
 /// A bug that is deliberately added to the simulated Kafka to test the checkers.
 #[derive(Copy, Clone, Debug)]
@@ -66,7 +70,11 @@ pub fn category_of(mutation: &str) -> BugCategory {
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
     let Planted { rule, wing: category, .. } = all().find(|planted| planted.value.name == mutation)?;
     let place = Place::of(category, trial);
-    let profile = if rule == IN_GROUPS { Profile::Groups } else { category.fault_profiles()[place.profile] };
+    let profile = match rule {
+        IN_GROUPS => Profile::Groups,
+        IN_SHARE_GROUPS => Profile::Share,
+        _ => category.fault_profiles()[place.profile],
+    };
     let sound = question(release, profile);
     let mut era = sound.era.clone();
     era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");

@@ -78,6 +78,9 @@ const LOAD: u16 = 0x1500;
 #[cfg(feature = "cli")]
 const GUIDED: u16 = 0x1600;
 
+/// The first stream number of the profile `share`.
+const SHARE: u16 = 0x1700;
+
 impl Draws {
     /// Creates the source of random values for a seed.
     pub fn new(seed: u64) -> Draws {
@@ -105,6 +108,11 @@ impl Draws {
     /// kind of item, and `ordinal` is the item's number within that kind.
     pub(super) fn of_load(&self, part: u16, ordinal: u32) -> Draw {
         self.stream(LOAD + part, ordinal)
+    }
+
+    /// Returns random values for one item of a plan with share groups.
+    pub(super) fn of_share(&self, part: u16, ordinal: u32) -> Draw {
+        self.stream(SHARE + part, ordinal)
     }
 
     /// Returns random values for the guided search. `part` identifies what they are for, and each `ordinal` gives an

@@ -58,7 +58,8 @@ pub(super) struct Extension {
 /// The extensions that add clients, which the general workload and faults then use.
 pub(super) const BEFORE_WORKLOAD: &[Extension] = &[Extension {
     applies: |plan| {
-        matches!(plan.profile, Profile::Clients | Profile::Everything) && plan.base.is_generated()
+        matches!(plan.profile, Profile::Clients | Profile::Everything | Profile::Share)
+            && plan.base.is_generated()
     },
     add: transactions::mix_in,
 }];
@@ -75,6 +76,7 @@ pub(super) const AFTER_FAULTS: &[Extension] = &[
     Extension { applies: |plan| plan.has_quorum() && plan.base.cluster.is_none(), add: metadata::mix_in },
     Extension { applies: |plan| plan.profile == Profile::Log, add: log::add },
     Extension { applies: |plan| plan.profile == Profile::Load, add: load::add },
+    Extension { applies: |plan| plan.profile == Profile::Share, add: super::share::add },
     Extension {
         applies: |plan| plan.profile == Profile::Load || !plan.cluster.machines.0.is_empty(),
         add: load::add_recovery,

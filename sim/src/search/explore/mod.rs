@@ -44,6 +44,7 @@ mod quorum;
 pub mod report;
 pub mod search;
 pub mod settings;
+mod share;
 mod transactions;
 mod transforms;
 pub mod trial;

@@ -113,6 +113,7 @@ fn window(draws: &Draws, profile: Profile, cluster: &Cluster) -> Micros {
     match profile {
         Profile::Log => log::window(draws, cluster),
         Profile::Load => load::window(draws),
+        Profile::Share => super::share::window(draws),
         _ => millis(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000)),
     }
 }

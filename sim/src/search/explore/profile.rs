@@ -31,6 +31,8 @@ pub(crate) enum Profile {
     Log,
     /// Brokers have slow hardware and few threads, and are sometimes overloaded during faults.
     Load,
+    /// Share groups.
+    Share,
 }
 
 /// A kind of fault or operator action.
@@ -164,57 +166,61 @@ pub enum Family {
 type Row = (FaultKind, &'static str, [u32; Profile::ALL.len()]);
 
 const TABLE: &[Row] = &[
-    (FaultKind::Kill, "kill", [6, 4, 2, 4, 2, 5, 4, 4, 10, 6]),
-    (FaultKind::Pause, "pause", [6, 1, 1, 4, 2, 4, 3, 4, 7, 4]),
-    (FaultKind::Shutdown, "shutdown", [4, 2, 0, 3, 2, 2, 4, 3, 6, 6]),
-    (FaultKind::ExpireSession, "expire-session", [8, 1, 1, 5, 2, 3, 4, 4, 9, 2]),
-    (FaultKind::MoveController, "move-controller", [4, 0, 1, 2, 0, 0, 0, 0, 4, 1]),
-    (FaultKind::ElectPreferred, "elect-preferred", [9, 1, 1, 5, 2, 5, 4, 6, 10, 4]),
-    (FaultKind::Reassign, "reassign", [4, 1, 0, 2, 0, 0, 3, 2, 5, 2]),
-    (FaultKind::HoldControl, "hold-control", [5, 0, 2, 3, 0, 0, 0, 0, 5, 0]),
-    (FaultKind::HoldFetch, "hold-fetch", [12, 4, 4, 7, 0, 3, 4, 2, 16, 0]),
-    (FaultKind::HoldEpochs, "hold-epochs", [4, 0, 1, 2, 0, 0, 0, 0, 4, 0]),
-    (FaultKind::HoldIsr, "hold-isr", [3, 0, 1, 2, 0, 0, 3, 0, 3, 0]),
-    (FaultKind::Delay, "delay", [3, 0, 5, 3, 2, 5, 2, 2, 3, 0]),
-    (FaultKind::Drop, "drop", [0, 0, 2, 1, 0, 6, 0, 0, 0, 0]),
-    (FaultKind::Cut, "cut", [2, 0, 6, 2, 1, 2, 2, 1, 2, 4]),
-    (FaultKind::CutOneWay, "cut-one-way", [0, 0, 5, 2, 0, 1, 1, 0, 0, 2]),
-    (FaultKind::CutFromZooKeeper, "cut-from-zookeeper", [3, 0, 4, 2, 0, 0, 5, 0, 3, 0]),
-    (FaultKind::SlowLink, "slow-link", [2, 1, 5, 2, 2, 2, 1, 2, 3, 1]),
-    (FaultKind::Reset, "reset", [1, 0, 4, 2, 3, 2, 1, 2, 1, 2]),
-    (FaultKind::SlowCpu, "slow-cpu", [1, 0, 1, 1, 1, 1, 1, 1, 1, 1]),
-    (FaultKind::PowerOff, "power-off", [0, 10, 0, 4, 0, 0, 3, 0, 10, 5]),
-    (FaultKind::SlowDisk, "slow-disk", [0, 2, 0, 1, 0, 0, 0, 0, 2, 1]),
-    (FaultKind::DiskFails, "disk-fails", [0, 2, 0, 1, 0, 0, 0, 0, 2, 0]),
-    (FaultKind::WrittenBack, "written-back", [0, 3, 0, 1, 0, 0, 0, 0, 3, 0]),
-    (FaultKind::StepClock, "step-clock", [0, 1, 0, 1, 0, 0, 0, 0, 1, 0]),
-    (FaultKind::SetTopic, "set-topic", [1, 1, 0, 1, 0, 1, 1, 0, 2, 0]),
-    (FaultKind::DeleteRecords, "delete-records", [2, 2, 0, 2, 0, 7, 0, 1, 4, 0]),
-    (FaultKind::MemberDies, "member-dies", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
-    (FaultKind::MemberIsBusy, "member-is-busy", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
-    (FaultKind::MemberStopsPolling, "member-stops-polling", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0]),
-    (FaultKind::MemberLeaves, "member-leaves", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0]),
-    (FaultKind::CoordinatorGoes, "coordinator-goes", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0]),
-    (FaultKind::ProducerDies, "producer-dies", [0, 0, 0, 0, 0, 3, 0, 4, 0, 0]),
-    (FaultKind::ClientLinkFails, "client-link-fails", [0, 0, 0, 0, 4, 8, 0, 5, 0, 0]),
-    (FaultKind::TransactionCoordinatorGoes, "transaction-coordinator-goes", [0, 0, 0, 0, 0, 0, 0, 8, 0, 0]),
-    (FaultKind::LateInTransaction, "late-in-transaction", [0, 0, 0, 0, 0, 0, 0, 14, 0, 0]),
-    (FaultKind::ProducerStandsStill, "producer-stands-still", [0, 0, 0, 0, 0, 0, 0, 4, 0, 0]),
+    (FaultKind::Kill, "kill", [6, 4, 2, 4, 2, 5, 4, 4, 10, 6, 4]),
+    (FaultKind::Pause, "pause", [6, 1, 1, 4, 2, 4, 3, 4, 7, 4, 4]),
+    (FaultKind::Shutdown, "shutdown", [4, 2, 0, 3, 2, 2, 4, 3, 6, 6, 3]),
+    (FaultKind::ExpireSession, "expire-session", [8, 1, 1, 5, 2, 3, 4, 4, 9, 2, 5]),
+    (FaultKind::MoveController, "move-controller", [4, 0, 1, 2, 0, 0, 0, 0, 4, 1, 2]),
+    (FaultKind::ElectPreferred, "elect-preferred", [9, 1, 1, 5, 2, 5, 4, 6, 10, 4, 5]),
+    (FaultKind::Reassign, "reassign", [4, 1, 0, 2, 0, 0, 3, 2, 5, 2, 2]),
+    (FaultKind::HoldControl, "hold-control", [5, 0, 2, 3, 0, 0, 0, 0, 5, 0, 3]),
+    (FaultKind::HoldFetch, "hold-fetch", [12, 4, 4, 7, 0, 3, 4, 2, 16, 0, 7]),
+    (FaultKind::HoldEpochs, "hold-epochs", [4, 0, 1, 2, 0, 0, 0, 0, 4, 0, 2]),
+    (FaultKind::HoldIsr, "hold-isr", [3, 0, 1, 2, 0, 0, 3, 0, 3, 0, 2]),
+    (FaultKind::Delay, "delay", [3, 0, 5, 3, 2, 5, 2, 2, 3, 0, 3]),
+    (FaultKind::Drop, "drop", [0, 0, 2, 1, 0, 6, 0, 0, 0, 0, 1]),
+    (FaultKind::Cut, "cut", [2, 0, 6, 2, 1, 2, 2, 1, 2, 4, 2]),
+    (FaultKind::CutOneWay, "cut-one-way", [0, 0, 5, 2, 0, 1, 1, 0, 0, 2, 2]),
+    (FaultKind::CutFromZooKeeper, "cut-from-zookeeper", [3, 0, 4, 2, 0, 0, 5, 0, 3, 0, 2]),
+    (FaultKind::SlowLink, "slow-link", [2, 1, 5, 2, 2, 2, 1, 2, 3, 1, 2]),
+    (FaultKind::Reset, "reset", [1, 0, 4, 2, 3, 2, 1, 2, 1, 2, 2]),
+    (FaultKind::SlowCpu, "slow-cpu", [1, 0, 1, 1, 1, 1, 1, 1, 1, 1, 1]),
+    (FaultKind::PowerOff, "power-off", [0, 10, 0, 4, 0, 0, 3, 0, 10, 5, 4]),
+    (FaultKind::SlowDisk, "slow-disk", [0, 2, 0, 1, 0, 0, 0, 0, 2, 1, 1]),
+    (FaultKind::DiskFails, "disk-fails", [0, 2, 0, 1, 0, 0, 0, 0, 2, 0, 1]),
+    (FaultKind::WrittenBack, "written-back", [0, 3, 0, 1, 0, 0, 0, 0, 3, 0, 1]),
+    (FaultKind::StepClock, "step-clock", [0, 1, 0, 1, 0, 0, 0, 0, 1, 0, 1]),
+    (FaultKind::SetTopic, "set-topic", [1, 1, 0, 1, 0, 1, 1, 0, 2, 0, 1]),
+    (FaultKind::DeleteRecords, "delete-records", [2, 2, 0, 2, 0, 7, 0, 1, 4, 0, 2]),
+    (FaultKind::MemberDies, "member-dies", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberIsBusy, "member-is-busy", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberStopsPolling, "member-stops-polling", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0]),
+    (FaultKind::MemberLeaves, "member-leaves", [0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0]),
+    (FaultKind::CoordinatorGoes, "coordinator-goes", [0, 0, 0, 0, 6, 0, 0, 0, 0, 0, 0]),
+    (FaultKind::ProducerDies, "producer-dies", [0, 0, 0, 0, 0, 3, 0, 4, 0, 0, 0]),
+    (FaultKind::ClientLinkFails, "client-link-fails", [0, 0, 0, 0, 4, 8, 0, 5, 0, 0, 0]),
+    (
+        FaultKind::TransactionCoordinatorGoes,
+        "transaction-coordinator-goes",
+        [0, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0],
+    ),
+    (FaultKind::LateInTransaction, "late-in-transaction", [0, 0, 0, 0, 0, 0, 0, 14, 0, 0, 0]),
+    (FaultKind::ProducerStandsStill, "producer-stands-still", [0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0]),
 ];
 
 /// The kinds of KRaft controller fault, with how often each profile chooses them (relative weights). These faults are
 /// generated separately from the other faults.
 const OF_CONTROLLERS: &[Row] = &[
-    (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2, 4, 4]),
-    (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2, 3, 3]),
-    (FaultKind::ControllerIsCutOff, "controller-is-cut-off", [3, 0, 6, 4, 1, 1, 6, 1, 4, 4]),
-    (FaultKind::ControllerIsSlow, "controller-is-slow", [1, 1, 4, 2, 0, 0, 3, 0, 2, 2]),
-    (FaultKind::ControllerClock, "controller-clock", [0, 0, 0, 1, 0, 0, 1, 0, 1, 1]),
-    (FaultKind::ControllerLosesPower, "controller-loses-power", [0, 6, 0, 2, 0, 0, 4, 0, 2, 2]),
-    (FaultKind::ControllerLosesDisk, "controller-loses-disk", [0, 2, 0, 1, 0, 0, 2, 0, 1, 1]),
-    (FaultKind::QuorumIsLost, "quorum-is-lost", [1, 1, 1, 2, 1, 1, 4, 1, 2, 2]),
-    (FaultKind::LateToController, "late-to-controller", [4, 0, 3, 3, 0, 0, 5, 0, 3, 3]),
-    (FaultKind::LateInQuorum, "late-in-quorum", [2, 0, 2, 2, 0, 0, 4, 0, 2, 2]),
+    (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2, 4, 4, 4]),
+    (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2, 3, 3, 3]),
+    (FaultKind::ControllerIsCutOff, "controller-is-cut-off", [3, 0, 6, 4, 1, 1, 6, 1, 4, 4, 4]),
+    (FaultKind::ControllerIsSlow, "controller-is-slow", [1, 1, 4, 2, 0, 0, 3, 0, 2, 2, 2]),
+    (FaultKind::ControllerClock, "controller-clock", [0, 0, 0, 1, 0, 0, 1, 0, 1, 1, 1]),
+    (FaultKind::ControllerLosesPower, "controller-loses-power", [0, 6, 0, 2, 0, 0, 4, 0, 2, 2, 2]),
+    (FaultKind::ControllerLosesDisk, "controller-loses-disk", [0, 2, 0, 1, 0, 0, 2, 0, 1, 1, 1]),
+    (FaultKind::QuorumIsLost, "quorum-is-lost", [1, 1, 1, 2, 1, 1, 4, 1, 2, 2, 2]),
+    (FaultKind::LateToController, "late-to-controller", [4, 0, 3, 3, 0, 0, 5, 0, 3, 3, 3]),
+    (FaultKind::LateInQuorum, "late-in-quorum", [2, 0, 2, 2, 0, 0, 4, 0, 2, 2, 2]),
 ];
 
 /// The kinds of fault that only one profile has, each with its name and that profile. The profile's module chooses
@@ -231,7 +237,7 @@ const OF_ONE_PROFILE: &[(FaultKind, &str, Profile)] = &[
 
 impl Profile {
     /// All profiles.
-    pub const ALL: [Profile; 10] = [
+    pub const ALL: [Profile; 11] = [
         Profile::Elections,
         Profile::Durability,
         Profile::Network,
@@ -242,6 +248,7 @@ impl Profile {
         Profile::Transactions,
         Profile::Log,
         Profile::Load,
+        Profile::Share,
     ];
 
     /// The name of the profile on the command line.
@@ -257,6 +264,7 @@ impl Profile {
             Profile::Transactions => "transactions",
             Profile::Log => "log",
             Profile::Load => "load",
+            Profile::Share => "share",
         }
     }
 
@@ -277,6 +285,9 @@ impl Profile {
             }
             Profile::Log => {
                 "records expire or are compacted; replicas have long outages, brokers crash during compaction"
+            }
+            Profile::Share => {
+                "members of share groups fail or are slow; leaders and share coordinators change"
             }
             Profile::Load => {
                 "small machines are overloaded; quotas and throttles apply; brokers crash or are cut off"
@@ -303,7 +314,7 @@ impl Profile {
     /// Returns whether the profile depends on the settings and the traffic that its plans generate. Its faults alone
     /// then do not test its area of Kafka.
     pub fn needs_own_workload(self) -> bool {
-        matches!(self, Profile::Log | Profile::Load)
+        matches!(self, Profile::Log | Profile::Load | Profile::Share)
     }
 
     /// Returns the fault kinds of this profile, with their weights.
@@ -346,6 +357,13 @@ impl Profile {
                 "Kafka {era} has no transactions, which the profile `transactions` needs"
             ))
             .help("use release 0.11 or later, for example `--era 2.8`"));
+        }
+        if self == Profile::Share && kafka::messages::ApiKey::ShareFetch.newest_version(era.release).is_none()
+        {
+            return Err(Problem::new(format!(
+                "Kafka {era} has no share groups, which the profile `share` needs"
+            ))
+            .help("use release 4.1 or later, for example `--era 4.4`"));
         }
         if self != Profile::Quorum || era.has_quorum() {
             return Ok(());

@@ -86,7 +86,12 @@ pub(crate) fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, S
     }
     if matches!(
         profile,
-        Profile::Groups | Profile::Clients | Profile::Transactions | Profile::Log | Profile::Load
+        Profile::Groups
+            | Profile::Clients
+            | Profile::Transactions
+            | Profile::Log
+            | Profile::Load
+            | Profile::Share
     ) {
         wait_longer(&mut cluster);
     }

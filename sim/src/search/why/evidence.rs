@@ -12,6 +12,7 @@ use super::missed_tombstone::Observer;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, Drop, find};
 use crate::observers::checkers::properties::KEPT_POSITION;
+use crate::observers::checkers::share::account::Fate;
 use crate::scenarios::cluster::JournalWord;
 use crate::scenarios::run::{Budget, Going};
 use crate::scenarios::words::Setting;
@@ -69,6 +70,8 @@ pub(super) enum Evidence {
     TruncationUndone,
     /// Evidence of a known Kafka bug: in the failing run, a consumer group without members lost its committed offset.
     OffsetExpired,
+    /// Evidence of a known Kafka bug: in the failing run, a share group skipped a record that replaced a lost one.
+    FinishedOffsetsReused,
     /// Evidence of a known Kafka bug: the failing run violates the correctness property with this name. Violating that
     /// property is the bug's direct effect.
     Violation(&'static str),
@@ -88,6 +91,7 @@ impl Evidence {
                 | (Evidence::RetriedBatchDeleted, "exactly-once-append")
                 | (Evidence::TruncationUndone, "epoch-monotone")
                 | (Evidence::OffsetExpired, "at-least-once")
+                | (Evidence::FinishedOffsetsReused, "share-no-skip")
         )
     }
 
@@ -127,6 +131,7 @@ impl Evidence {
             Evidence::OffsetsReused => offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => truncation_undone(&run, violation?.partition),
             Evidence::OffsetExpired => offset_expired(&run, violation?.partition),
+            Evidence::FinishedOffsetsReused => finished_offsets_reused(&run.end()?, violation?.partition),
             Evidence::Violation(property) => {
                 let violations = case.watched(budget, &mut |_| true)?.result.violations;
                 violations.into_iter().find(|violation| violation.property == property)?.report.pop()
@@ -180,12 +185,27 @@ fn offset_expired(run: &Run<'_>, partition: TopicPartition) -> Option<String> {
         };
         let expired = empty.drain(..).find(has_expired);
         for (node, groups) in world.nodes.brokers().map(|(node, broker)| (node, broker.groups())) {
-            let is_empty = |name: &str| groups.committed_consumer_group(name).is_some_and(|it| it.members.is_empty());
-            let with_offset = groups.groups().filter(|it| it.offsets.contains_key(&partition) && is_empty(&it.name));
+            let is_empty =
+                |name: &str| groups.committed_consumer_group(name).is_some_and(|it| it.members.is_empty());
+            let with_offset =
+                groups.groups().filter(|it| it.offsets.contains_key(&partition) && is_empty(&it.name));
             empty.extend(with_offset.map(|group| (node, group.name.clone())));
         }
         let millis = world.now().millis();
-        expired.map(|(_, name)| format!("Group {name} had no members, and lost its offset of {partition} at {millis} ms."))
+        expired.map(|(_, name)| {
+            format!("Group {name} had no members, and lost its offset of {partition} at {millis} ms.")
+        })
+    })
+}
+
+fn finished_offsets_reused(world: &World, partition: TopicPartition) -> Option<String> {
+    let log = world.checks.history.get(partition).filter(|log| log.unclean.is_some())?;
+    let accounts = world.checks.share_accounts(&world.nodes);
+    accounts.iter().filter(|account| account.partition == partition).find_map(|account| {
+        let mut lost = log.lost.iter().map(|(lost, _)| lost.batch.base_offset.0..lost.batch.last_offset.0 + 1);
+        let skipped = lost.find_map(|offsets| account.of(offsets).iter().find(|it| it.fate == Fate::Skipped))?;
+        let (offset, group) = (skipped.offsets.start, &account.group);
+        Some(format!("Offset {offset} of {partition} got a new record after an unclean election, and group {group} had finished it."))
     })
 }
 

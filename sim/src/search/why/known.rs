@@ -25,8 +25,8 @@ use super::missed_tombstone::with_tombstones_kept;
 use super::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections, with_group_rule,
     with_long_broker_timeouts, with_long_producer_timeouts, with_one_in_flight, with_ordered_journal,
-    with_quorum_rule, with_rule, with_rule_reverted, with_transactions, without_controller_disk_wipes,
-    without_steps, without_topic_deletion, written_back,
+    with_quorum_rule, with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
+    without_controller_disk_wipes, without_steps, without_topic_deletion, written_back,
 };
 use crate::observers::checkers::Violation;
 use crate::scenarios::run::Budget;
@@ -455,6 +455,56 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Storing,
         evidence: Evidence::TruncationUndone,
         without: with_ordered_journal,
+    },
+    Known {
+        name: "first-start",
+        source: "KIP-932",
+        about: "The first start offset of a share-partition is stored only with its first write. If the leader \
+             changes before then, share.auto.offset.reset=latest applies again, and the group skips records.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        evidence: Evidence::Decision,
+        without: |case| with_share_rule(case, "first-start", "at-once"),
+    },
+    Known {
+        name: "aborted-window",
+        source: "KIP-932",
+        about: "With read_committed, a leader archives aborted records without moving the start offset. If they \
+             fill the limit of in-flight records, the share-partition delivers nothing more.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        evidence: Evidence::Decision,
+        without: |case| with_share_rule(case, "aborted-window", "at-once"),
+    },
+    Known {
+        name: "share-leader-epoch",
+        source: "KIP-932",
+        about: "A share-partition keeps the leader epoch with which it was loaded. If the epoch rises under the \
+             same leader and its next record is then deleted, every fetch fails with FENCED_LEADER_EPOCH.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        evidence: Evidence::Decision,
+        without: |case| with_share_rule(case, "share-leader-epoch", "current"),
+    },
+    Known {
+        name: "repeated-initialization",
+        source: "KIP-932",
+        about: "A group coordinator repeats an initialization whose result it has not learned. If the \
+             share-partition is in use by then, its stored state is erased.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        evidence: Evidence::Decision,
+        without: |case| with_share_rule(case, "repeated-initialization", "ignored"),
+    },
+    Known {
+        name: "finished-offsets",
+        source: "KIP-932",
+        about: "The state of a share-partition names offsets, not records. After an unclean election, new records \
+             at finished offsets are never delivered.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        evidence: Evidence::FinishedOffsetsReused,
+        without: |case| with_clean_elections(with_share_groups(case)?),
     },
 ];
 

@@ -92,6 +92,16 @@ pub(super) fn with_group_rule(case: &Case, rule: &str, value: &str) -> Option<Ca
     if rules_of(case).group_coordinator.is_new() { with_rule(case, rule, value) } else { None }
 }
 
+/// Returns the test case if it has share groups.
+pub(super) fn with_share_groups(case: &Case) -> Option<&Case> {
+    without_steps(case, |step| matches!(step, Step::ShareSubscribe(_))).map(|_| case)
+}
+
+/// Returns a copy of the test case with a known bug of share groups switched off, or `None` without share groups.
+pub(super) fn with_share_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
+    with_rule(with_share_groups(case)?, rule, value)
+}
+
 /// Returns a copy of the test case in which no controller's disk is wiped.
 ///
 /// A wipe makes the controller fetch the whole metadata log again. Removing the wipe therefore also hides unrelated

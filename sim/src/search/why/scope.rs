@@ -117,6 +117,11 @@ impl Scope {
             // Never report a deliberately injected bug as the cause of a failure. Such bugs imitate mistakes in the
             // simulator's own code, and no Kafka release has them.
             _ if subject == Subject::Planted => false,
+            Scope::Replication | Scope::Producers | Scope::Groups | Scope::Transactions
+                if subject == Subject::ShareGroups =>
+            {
+                false
+            }
             Scope::Quorum => matches!(subject, Electing | Storing),
             Scope::Replication => {
                 !matches!(subject, Clients | Producing | Members | Coordinators | Transactions)

@@ -4,7 +4,7 @@
 use crate::search::explore::draw::Draw;
 use kafka::messages::ApiKey::{
     AddOffsetsToTxn, AddPartitionsToTxn, ConsumerGroupHeartbeat, EndTxn, Fetch, Heartbeat, JoinGroup,
-    OffsetCommit, Produce, SyncGroup, TxnOffsetCommit,
+    OffsetCommit, Produce, ShareAcknowledge, ShareFetch, SyncGroup, TxnOffsetCommit,
 };
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request};
@@ -141,6 +141,11 @@ const WEIGHTS: &[(Kind, u32)] = &[
     (Kind::Refuse(TxnOffsetCommit, &["GROUP_AUTHORIZATION_FAILED"]), 5),
     (Kind::Refuse(EndTxn, MOVING), 1),
     (Kind::FailAfter(EndTxn, NOT_REPLICATED), 2),
+    (Kind::Kill(After(ShareAcknowledge)), 10),
+    (Kind::Kill(Before(ShareAcknowledge)), 4),
+    (Kind::Kill(After(ShareFetch)), 4),
+    (Kind::Stop(After(ShareFetch)), 4),
+    (Kind::Pause(After(ShareFetch)), 4),
 ];
 
 impl Kind {

@@ -41,7 +41,7 @@ struct Members {
 /// The heartbeat that keeps one member alive.
 enum Beat {
     Classic(HeartbeatRequest),
-    /// A member of a consumer group, by its group id and member id.
+    /// A member of a consumer group or a share group, by its group id and member id.
     Consumer(Arc<str>, Arc<str>),
 }
 
@@ -67,6 +67,7 @@ impl Heartbeats {
         let heartbeat = match request {
             Request::Heartbeat(heartbeat) => Beat::Classic(heartbeat.clone()),
             Request::ConsumerGroupHeartbeat(it) => Beat::Consumer(it.group.clone(), it.member.clone()),
+            Request::ShareGroupHeartbeat(it) => Beat::Consumer(it.group.clone(), it.member.clone()),
             Request::SyncGroup(sync) => Beat::Classic(HeartbeatRequest {
                 group: sync.group.clone(),
                 generation: sync.generation,

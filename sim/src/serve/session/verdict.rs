@@ -13,7 +13,9 @@ use crate::observers::checkers::external::{
     ApplicationAccount, ApplicationLoss, Judgement, RecordList, Skipped,
 };
 use crate::observers::checkers::ledger::Outcome;
+use crate::observers::checkers::share::account::ShareAccount;
 use crate::observers::trace::layout::few;
+use crate::observers::trace::share_lines;
 use crate::scenarios::problem::near;
 use crate::scenarios::run::RunResult;
 use kafka::ids::Offset;
@@ -46,6 +48,16 @@ pub(crate) struct Verdict {
     /// The results for the command that a `service` step has started.
     #[serde(skip_serializing_if = "Option::is_none")]
     service: Option<ServiceVerdict>,
+    /// What has become of the records in each share group.
+    #[serde(skip_serializing_if = "Vec::is_empty", serialize_with = "serialize_shares")]
+    share_groups: Vec<ShareAccount>,
+}
+
+fn serialize_shares<S: serde::Serializer>(
+    accounts: &[ShareAccount],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    share_lines::json(accounts).serialize(serializer)
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -210,6 +222,7 @@ impl Verdict {
             transactions: Transactions::of(&snapshot.result),
             application: audit.application.as_ref().map(Application::of),
             service,
+            share_groups: audit.shares.clone(),
         };
         for (property, judgement) in world.checks.judgements(audit, &world.nodes) {
             let word = match judgement {

@@ -4,8 +4,10 @@
 use crate::base::histogram::Histogram;
 use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
+use crate::observers::checkers::share::account::ShareAccount;
 use crate::observers::trace::duration;
 use crate::observers::trace::layout::counted;
+use crate::observers::trace::share_lines;
 use crate::simulation::World;
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
@@ -22,6 +24,7 @@ pub(crate) struct Experience {
     /// The time from acknowledgement to processing, for the records of all readers.
     pub processing_latency: Histogram,
     pub readers: Vec<ReaderFigures>,
+    shares: Vec<ShareAccount>,
 }
 
 impl Experience {
@@ -45,7 +48,7 @@ impl Experience {
         let readers = world.checks.reader_figures(audit, &seen);
         let mut processing_latency = Histogram::default();
         readers.iter().for_each(|reader| processing_latency.merge(&reader.latency));
-        Experience { send_latency, processing_latency, readers }
+        Experience { send_latency, processing_latency, readers, shares: audit.shares.clone() }
     }
 
     /// Returns the sum of a count over all readers.
@@ -79,12 +82,15 @@ impl Experience {
             true => format!("{} makes NO PROGRESS", reader.name),
             false => format!("{} has a partition WITHOUT AN OWNER", reader.name),
         };
-        stuck.map(phrase).collect()
+        stuck.map(phrase).chain(share_lines::damage(&self.shares)).collect()
     }
 
     /// Returns a sentence for each way in which a reader is stuck when the run ends, with the reason.
     pub fn stalls_in_words(&self) -> Vec<String> {
-        self.stalls().map(|(reader, stall)| stall_in_words(&reader.name, stall)).collect()
+        self.stalls()
+            .map(|(reader, stall)| stall_in_words(&reader.name, stall))
+            .chain(share_lines::damage(&self.shares))
+            .collect()
     }
 
     /// Returns the lines that describe the producers and each reader. Of many readers, only those with the longest
@@ -107,6 +113,7 @@ impl Experience {
             .into_iter()
             .chain(readers.into_iter().take(MOST_READERS).flat_map(reader_in_words))
             .chain(others)
+            .chain(share_lines::totals(&self.shares))
             .collect()
     }
 
@@ -135,6 +142,9 @@ impl Experience {
         clients["send_latency"] = latency_json(&self.send_latency);
         clients["processing_latency"] = latency_json(&self.processing_latency);
         clients["readers"] = self.readers.iter().map(reader_json).collect();
+        if !self.shares.is_empty() {
+            clients["share_groups"] = share_lines::json(&self.shares);
+        }
     }
 }
 

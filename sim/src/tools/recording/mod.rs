@@ -43,6 +43,7 @@ mod race_quorum;
 mod race_transactions;
 mod reader;
 pub mod report;
+pub(crate) mod share_cases;
 mod then;
 mod then_quorum;
 mod then_transactions;

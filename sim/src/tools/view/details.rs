@@ -11,6 +11,7 @@ use crate::search::why::scope::Scope;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Adds the fields of the object `more` to the object `object`.
 pub(super) fn merged(mut object: Value, more: Value) -> Value {
@@ -58,6 +59,7 @@ impl ViewModel<'_> {
             "timers": self.timers(),
             "groups": self.groups(),
             "consumers": self.consumers(),
+            "shares": self.shares(),
             "transactions": self.transactions(),
             "quorum": self.quorum(),
             "load": self.load(),
@@ -111,6 +113,25 @@ impl ViewModel<'_> {
                 "processed": Map::from_iter(processed),
                 "failed_commits": Value::from_iter(consumer.failed_commits.iter().map(|event| self.number(*event))),
             })
+        }))
+    }
+
+    fn shares(&self) -> Value {
+        let (shares, mut all) = (&self.moments.details.shares, BTreeMap::<_, Vec<Value>>::new());
+        let name = |member: &Arc<str>| {
+            shares.members.get(member).map_or(&**member, |node| self.world.nodes.name(*node)).to_owned()
+        };
+        for ((node, group, partition), series) in &shares.windows {
+            let window = self.optional(series, |window| {
+                let ranges = window.ranges.iter().map(|it| {
+                    json!([it.first, it.last, it.state.name(), it.count, it.holder.as_ref().map(name)])
+                });
+                json!({ "start": window.start, "end": window.end, "records": Value::from_iter(ranges) })
+            });
+            all.entry((group, partition)).or_default().push(json!({ "node": node.0, "window": window }));
+        }
+        Value::from_iter(all.into_iter().map(|((group, partition), leaders)| {
+            json!({ "group": **group, "partition": partition.to_string(), "leaders": leaders })
         }))
     }
 

@@ -29,6 +29,7 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/links.js"),
     include_str!("../../../page/cluster.js"),
     include_str!("../../../page/groups.js"),
+    include_str!("../../../page/shares.js"),
     include_str!("../../../page/transactions.js"),
     include_str!("../../../page/quorum.js"),
     include_str!("../../../page/storage.js"),

@@ -643,6 +643,7 @@ impl KRaftControl {
                 self.image.features.get(GROUP_VERSION).copied().unwrap_or(0),
                 self.image.group_settings(),
             );
+            data.share_version = self.image.features.get("share.version").copied().unwrap_or(0);
             data.transaction_version = self.image.features.get(TRANSACTION_VERSION).copied().unwrap_or(0);
         }
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {

@@ -172,6 +172,16 @@ pub struct SendResult {
     error: &'static str,
 }
 
+impl AuditedRecord {
+    /// Returns the offsets of the records if they were acknowledged, and otherwise those of their batch.
+    pub fn offsets(&self) -> Option<std::ops::Range<i64>> {
+        match self.result.outcome {
+            Outcome::Acked(_, Some(Offset(first))) => Some(first..first + self.count as i64),
+            _ => self.batch.map(|batch| batch.base_offset.0..batch.last_offset.0 + 1),
+        }
+    }
+}
+
 /// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
 /// Empty if `send()` did not fail.
 pub(super) fn error_of(send: &Send, nodes: &Nodes) -> &'static str {

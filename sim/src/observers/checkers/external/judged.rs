@@ -86,6 +86,11 @@ impl Checks {
             "consistent-read" | "offset-unique" | "read-below-high-watermark" => {
                 (counts.fetched > 0, "no client has fetched a record")
             }
+            _ if property.starts_with("share-") => {
+                let has_delivered =
+                    audit.shares.iter().any(|account| account.count(|it| it.deliveries > 0) > 0);
+                (has_delivered, "no share group has received a record")
+            }
             "end-offset-monotone" => (counts.end_offsets > 0, "no client has received an end offset"),
             "whole-transaction" => {
                 (counts.committed_transactions > 0, "no client has committed a transaction")

@@ -8,6 +8,7 @@ mod batches;
 mod consumers;
 mod coordinators;
 mod quorum;
+mod shares;
 mod storage;
 mod timers;
 
@@ -51,6 +52,7 @@ pub(crate) struct Details {
     pub timers: Series<Vec<timers::Timer>>,
     pub consumers: consumers::Consumers,
     pub coordinators: coordinators::Coordinators,
+    pub shares: shares::Shares,
     pub quorum: BTreeMap<NodeId, quorum::Member>,
     pub storage: BTreeMap<(TopicPartition, NodeId), Storage>,
     pub batches: batches::Batches,
@@ -68,6 +70,7 @@ impl Details {
     ) -> bool {
         self.consumers.record(event, node, nodes, machines.spins(node));
         self.coordinators.record(event, node, nodes);
+        self.shares.record(event, node, nodes);
         quorum::raft_of(nodes, node)
             .is_some_and(|(raft, applied)| self.quorum.entry(node).or_default().record(event, raft, applied))
     }

@@ -1,6 +1,7 @@
 //! Compares the ids in the log of an input topic with those in the logs of its output topics.
 
 use crate::observers::checkers::external::{RecordId, RecordState, log_records};
+use crate::observers::checkers::share::account::ShareAccount;
 use crate::scenarios::observe::ClusterView;
 use crate::scenarios::step::Service;
 use crate::scenarios::verbs::service::{Expectation, Guarantee};
@@ -58,7 +59,7 @@ pub(crate) struct Flows {
     pub all: Vec<Flow>,
     /// An input partition whose consumers have not moved past its last record.
     pub unfinished: Option<TopicPartition>,
-    /// Whether a group has committed an offset for an input topic.
+    /// Whether a group has committed an offset for an input topic, or a share group reads one.
     pub has_commits: bool,
 }
 
@@ -112,17 +113,27 @@ pub(crate) fn committing_groups(world: &World) -> impl Iterator<Item = &Group> {
     current.map(|(_, group)| group).filter(|group| !group.offsets.is_empty())
 }
 
-/// Returns, for each partition of `topic`, the offset up to which its consumers are finished, and whether that is a
-/// committed offset. It is the lowest of the groups that commit in the topic, or else the one that is being fetched.
-fn positions(topic: Topic, world: &World) -> (BTreeMap<TopicPartition, Offset>, bool) {
+/// Returns, for each partition of `topic`, the offset up to which its consumers are finished, and whether a broker has
+/// stored that. It is the lowest of the groups that commit in the topic or share it, or else the one being fetched.
+fn positions(
+    topic: Topic,
+    shares: &[ShareAccount],
+    world: &World,
+) -> (BTreeMap<TopicPartition, Offset>, bool) {
     let groups: Vec<&Group> =
         committing_groups(world).filter(|group| group.offsets.keys().any(|of| of.topic == topic)).collect();
     let position = |partition| {
         let committed =
             groups.iter().map(|group| group.offsets.get(&partition).map(|it| it.committed.offset));
-        committed.min().unwrap_or(world.instances.fetch_offset(partition)).unwrap_or(Offset::ZERO)
+        let shared = shares.iter().filter(|it| it.partition == partition).map(|it| Some(it.finished_below()));
+        committed
+            .chain(shared)
+            .min()
+            .unwrap_or(world.instances.fetch_offset(partition))
+            .unwrap_or(Offset::ZERO)
     };
-    (partitions(topic, world).map(|partition| (partition, position(partition))).collect(), !groups.is_empty())
+    let is_stored = !groups.is_empty() || shares.iter().any(|it| it.partition.topic == topic);
+    (partitions(topic, world).map(|partition| (partition, position(partition))).collect(), is_stored)
 }
 
 impl Flows {
@@ -135,9 +146,9 @@ impl Flows {
             .map(|topic| (*topic, Log::read(*topic, &record_id, world)))
             .collect();
         let mut flows = Flows { all: Vec::new(), unfinished: None, has_commits: false };
-        let mut all_positions = BTreeMap::new();
+        let (mut all_positions, shares) = (BTreeMap::new(), world.checks.share_accounts(&world.nodes));
         for topic in inputs {
-            let (positions, are_committed) = positions(topic, world);
+            let (positions, are_committed) = positions(topic, &shares, world);
             let is_left = |entry: &&Entry| {
                 entry.state != RecordState::Aborted && entry.place.1 >= positions[&entry.place.0]
             };

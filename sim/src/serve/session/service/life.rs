@@ -13,6 +13,7 @@ use crate::simulation::incidents::{Incident, What};
 use crate::simulation::instances::InstanceId;
 use kafka::era::Era;
 use kafka::messages::produce::Acks;
+use kafka::share::StateCause;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
 
@@ -69,7 +70,7 @@ impl Explanation {
             explanation.events.sort_by_key(|event| event.at);
             return Ok(explanation);
         };
-        let mut traffic = Traffic::new(finding, record_id.clone());
+        let mut traffic = Traffic::new(finding, record_id.clone(), end);
         journal.replay_observed(&|_| (), &mut |world, observed| traffic.observe(world, observed))?;
         let account = traffic.account(end, era);
         let shown: Vec<&Exchange> = account.shown.iter().map(|index| &traffic.exchanges[*index]).collect();
@@ -189,6 +190,12 @@ fn text(exchange: &Exchange, finding: &Finding, has_passed: bool, era: &Era) -> 
     let action = match &exchange.about {
         About::Fetched { first, last, .. } => format!("fetches {input}, {}", offset_range(first.0, last.0)),
         About::FetchedBeyond(from) => format!("fetches {input} from offset {from}"),
+        About::Acquired(count) => {
+            format!("acquires offset {} of {input}, with delivery count {count}", finding.input.1)
+        }
+        About::Acknowledged(kind) => {
+            format!("acknowledges {} as {}", named(&finding.id), StateCause::Acknowledged(*kind).name())
+        }
         About::Produced(produced) => {
             let how = match produced.acks {
                 _ if produced.is_transactional => " in a transaction",

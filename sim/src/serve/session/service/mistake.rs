@@ -4,6 +4,7 @@ use super::flow::{Breach, Place};
 use super::life::{AFTERMATH, seconds};
 use super::named;
 use super::traffic::{About, Exchange, Produced, Traffic};
+use crate::observers::checkers::share::account::{Entry, Fate};
 use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use crate::simulation::incidents::What;
@@ -12,6 +13,7 @@ use kafka::ids::Offset;
 use kafka::messages::ApiKey;
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
+use kafka::share::StateCause;
 use kafka::time::Time;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
@@ -52,7 +54,7 @@ impl Traffic<'_> {
     }
 
     fn fetches(&self) -> Vec<usize> {
-        self.all(|one| matches!(one.about, About::Fetched { .. }))
+        self.all(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)))
     }
 
     fn writes(&self, id: &str) -> Vec<usize> {
@@ -87,6 +89,28 @@ impl Traffic<'_> {
         incidents.chain(self.faults.iter().map(|(at, _)| *at)).any(|at| at <= time)
     }
 
+    /// Says how a share group has finished the record, if it has done so without an accept or a reject.
+    fn unacknowledged_end(&self) -> Option<String> {
+        let ([(group, Entry { fate, deliveries, .. })], id) = (&self.shares[..], named(&self.finding.id))
+        else {
+            return None;
+        };
+        let what = match fate {
+            Fate::Exhausted => format!(
+                "archived {id} at the delivery limit (group.share.delivery.count.limit), after {deliveries} deliveries"
+            ),
+            Fate::BeforeStart => {
+                format!("began after {id}; the group's share.auto.offset.reset decides where it begins")
+            }
+            Fate::Skipped => {
+                format!("counts the offset of {id} as finished, although nobody acknowledged that record")
+            }
+            Fate::Deleted => format!("had not finished {id} when it was removed from the log"),
+            Fate::Accepted | Fate::Rejected | Fate::Unfinished | Fate::Aborted => return None,
+        };
+        Some(format!("the share group {} {what}", named(group)))
+    }
+
     fn of_missing(&self, is_passed: bool, world: &World, era: &Era) -> Account {
         let (id, (input, offset)) = (named(&self.finding.id), self.finding.input);
         let (fetches, writes) = (self.fetches(), self.writes(&self.finding.id));
@@ -99,14 +123,23 @@ impl Traffic<'_> {
             let remark = format!("{id} was sent to {topic}, which is not an output of this expectation");
             return Account { remark: Some(remark), ..account };
         }
+        if let Some(remark) = self.unacknowledged_end() {
+            account.shown.extend(last(&self.all(|one| matches!(one.about, About::Acknowledged(_)))));
+            return Account { remark: Some(remark), ..account };
+        }
         if commit.is_some() && !self.has_fault_until(Time::NEVER, world) {
             let remark = format!(
                 "no Produce request had {id}, and the run had no fault: the service skips it, or changes its id"
             );
             return Account { remark: Some(remark), ..account };
         }
+        let api = if self.shares.is_empty() { "Fetch" } else { "ShareFetch" };
+        let passed = match self.passing_commit().map(|commit| &self.exchanges[commit].about) {
+            Some(About::Acknowledged(kind)) => StateCause::Acknowledged(*kind).name(),
+            _ => "moved past",
+        };
         account.remark = match (fetches.is_empty(), writes.is_empty()) {
-            (true, _) => Some(format!("no Fetch response had {id}, which is at offset {offset} of {input}")),
+            (true, _) => Some(format!("no {api} response had {id}, which is at offset {offset} of {input}")),
             (_, true) => Some(format!("no Produce request had {id}")),
             _ => None,
         };
@@ -129,16 +162,16 @@ impl Traffic<'_> {
             // Kafka has lost a record that it had acknowledged with `acks=all`.
             (Some((_, Acks::All)), ..) => None,
             (None, Some(commit), None) if fetches.is_empty() && beyond.is_none_or(|fetch| commit < fetch) => {
-                Some((commit, format!("moved past {id}, which no instance had fetched")))
+                Some((commit, format!("{passed} {id}, which no instance had fetched")))
             }
             (None, _, None) if fetches.is_empty() => {
                 beyond.map(|fetch| (fetch, format!("began after {id}, which no instance had fetched")))
             }
             (None, Some(commit), None) if has_ended => {
-                Some((commit, format!("moved past {id} before its output was written")))
+                Some((commit, format!("{passed} {id} before its output was written")))
             }
             (None, Some(commit), None) => {
-                Some((commit, format!("moved past {id}, for which no output was sent")))
+                Some((commit, format!("{passed} {id}, for which no output was sent")))
             }
             (None, Some(commit), Some(&write)) => {
                 let why = match self.exchanges[write].result {
@@ -151,7 +184,7 @@ impl Traffic<'_> {
                     Some(Ok(())) => "although the transaction with its output was aborted".to_owned(),
                     None => "although its Produce request was never acknowledged".to_owned(),
                 };
-                Some((commit, format!("moved past {id} {why}")))
+                Some((commit, format!("{passed} {id} {why}")))
             }
             (None, None, _) => None,
         };
@@ -253,6 +286,15 @@ impl Traffic<'_> {
         era: &Era,
     ) -> Option<(usize, String)> {
         let id = named(&self.finding.id);
+        if let Some(fetch) = fetch.filter(|fetch| matches!(self.exchanges[*fetch].about, About::Acquired(_)))
+        {
+            return Some((
+                fetch,
+                format!(
+                    "acquired {id} again, as a share group allows, and the service did not detect the repetition"
+                ),
+            ));
+        }
         let moves_back = |index: &usize| {
             self.committed(*index).is_some_and(|offset| offset <= self.finding.input.1)
                 && self.has_taken_effect(*index)
@@ -329,6 +371,9 @@ impl Traffic<'_> {
         let mistake = fetch.map(|fetch| match self.exchanges[fetch].about {
             About::Fetched { isolation: IsolationLevel::ReadUncommitted, .. } => {
                 (fetch, "had isolation.level=read_uncommitted".to_owned())
+            }
+            About::Acquired(_) => {
+                (fetch, "was for a group with share.isolation.level=read_uncommitted".to_owned())
             }
             _ => (fetch, "returned a list of aborted transactions, which the client ignored".to_owned()),
         });

@@ -3,6 +3,7 @@
 
 use super::flow::{Breach, Finding};
 use crate::observers::checkers::external::RecordId;
+use crate::observers::checkers::share::account::{Entry, Fate};
 use crate::scenarios::observe::ClusterView;
 use crate::scenarios::step::Step;
 use crate::search::why::report::in_words;
@@ -16,7 +17,10 @@ use kafka::log::records::TRANSACTIONAL;
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::produce::Acks;
+use kafka::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+use kafka::messages::share_fetch::ShareFetchResponse;
 use kafka::messages::{ApiKey, Request, Response};
+use kafka::share::{AcknowledgeType, TopicIdPartition};
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -47,6 +51,10 @@ pub(super) enum About {
     },
     /// The first Fetch request that began after the record.
     FetchedBeyond(Offset),
+    /// A ShareFetch response in which the record was acquired, with its delivery count.
+    Acquired(i16),
+    /// An acknowledgement of the record.
+    Acknowledged(AcknowledgeType),
     Produced(Produced),
     /// An offset for the record's partition. In a transaction it has a `producer` id.
     Committed {
@@ -97,6 +105,8 @@ pub(super) struct Traffic<'a> {
     passing_groups: BTreeSet<Arc<str>>,
     /// For each group that has moved past the record, the position in `exchanges` of the commit that did so.
     passing_commits: BTreeMap<Arc<str>, usize>,
+    /// What has become of the record in each share group, at the end of the run.
+    pub shares: Vec<(Arc<str>, Entry)>,
     /// The topics besides the input and the outputs to which a client has sent the record's id.
     pub other_topics: BTreeSet<Topic>,
     /// The faults of the cluster and the network, in words.
@@ -104,8 +114,13 @@ pub(super) struct Traffic<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    pub fn new(finding: &'a Finding, record_id: RecordId) -> Traffic<'a> {
+    pub fn new(finding: &'a Finding, record_id: RecordId, end: &World) -> Traffic<'a> {
+        let ((input, Offset(offset)), accounts) = (finding.input, end.checks.share_accounts(&end.nodes));
+        let own = accounts.iter().filter(|account| account.partition == input);
         Traffic {
+            shares: own
+                .filter_map(|it| Some((it.group.clone(), it.of(offset..offset + 1).first()?.clone())))
+                .collect(),
             finding,
             record_id,
             exchanges: Vec::new(),
@@ -123,7 +138,7 @@ impl<'a> Traffic<'a> {
         match observed {
             Observed::Request { connection, client_id, request } => {
                 let first = self.exchanges.len();
-                for about in self.read(connection, request) {
+                for about in self.read(world, connection, request) {
                     self.add(world, (connection, client_id), request.api(), about);
                 }
                 let (exchanges, isolation) =
@@ -157,13 +172,19 @@ impl<'a> Traffic<'a> {
         let instance = world.instances.of_connection(connection);
         let is_numbered = world.instances.are_of_service();
         let who = instance.filter(|_| is_numbered).map_or(format!("client {client_id}"), |it| it.to_string());
-        let result = matches!(about, About::Fetched { .. } | About::FetchedBeyond(_)).then_some(Ok(()));
+        let result = matches!(about, About::Fetched { .. } | About::FetchedBeyond(_) | About::Acquired(_))
+            .then_some(Ok(()));
         self.exchanges.push(Exchange { at: world.now(), instance, who, api, about, result });
     }
 
     /// Returns what a request has to do with the record.
-    fn read(&mut self, connection: ConnectionId, request: &Request) -> Vec<About> {
-        let (input, offset) = self.finding.input;
+    fn read(&mut self, world: &World, connection: ConnectionId, request: &Request) -> Vec<About> {
+        let ((input, offset), finding) = (self.finding.input, self.finding);
+        let acknowledged = |request: &ShareAcknowledgeRequest| {
+            let batches = shared(finding, world).and_then(|of| request.acknowledgements.get(&of));
+            let kind = batches.into_iter().flatten().find_map(|batch| batch.type_of(offset.0));
+            Vec::from_iter(kind.filter(|kind| *kind != AcknowledgeType::Renew).map(About::Acknowledged))
+        };
         let mut committed = |group: &Arc<str>, all: &[OffsetCommitPartition], producer, generation: i32| {
             let own = all.iter().find(|one| one.partition == input);
             self.passing_groups.extend(own.filter(|one| one.offset > offset).map(|_| Arc::clone(group)));
@@ -180,6 +201,8 @@ impl<'a> Traffic<'a> {
             Request::TxnOffsetCommit(it) => {
                 committed(&it.group.group, &it.partitions, Some(it.producer.0), it.group.generation)
             }
+            Request::ShareFetch(it) => acknowledged(&it.session),
+            Request::ShareAcknowledge(it) => acknowledged(it),
             Request::EndTxn(it) => vec![About::Ended { producer: it.producer.0, is_commit: it.committed }],
             Request::Produce(produce) => {
                 let outputs = produce.partitions.iter().filter(|(of, _)| of.topic != input.topic);
@@ -232,10 +255,22 @@ impl<'a> Traffic<'a> {
             return;
         };
         let (input, offset) = self.finding.input;
+        let confirmed = |response: &ShareAcknowledgeResponse| {
+            let own = shared(self.finding, world).and_then(|of| response.results.get(&of).copied());
+            response.error.map(Err).or(own)
+        };
         for exchange in request.exchanges {
             let Exchange { about, result, .. } = &mut self.exchanges[exchange];
             let partition = match (about, response) {
                 (About::FetchedBeyond(_), _) => continue,
+                (_, Response::ShareFetch(ShareFetchResponse { session, .. })) => {
+                    *result = confirmed(session);
+                    continue;
+                }
+                (_, Response::ShareAcknowledge(response)) => {
+                    *result = confirmed(response);
+                    continue;
+                }
                 (About::Produced(produced), Response::Produce(produce)) => {
                     let own = produce.partitions.iter().find(|one| one.partition == produced.partition);
                     produced.base_offset = own.and_then(|one| one.result.ok());
@@ -244,6 +279,17 @@ impl<'a> Traffic<'a> {
                 _ => input,
             };
             *result = Some(response.first_error(Some(partition)).map_or(Ok(()), Err));
+        }
+        if let Response::ShareFetch(fetch) = response
+            && let Some(Ok(records)) = shared(self.finding, world).and_then(|of| fetch.fetched.get(&of))
+            && let Some(acquired) = records.acquired.iter().find(|it| it.offsets.contains(&offset.0))
+        {
+            self.add(
+                world,
+                (connection, &request.client_id),
+                ApiKey::ShareFetch,
+                About::Acquired(acquired.count),
+            );
         }
         let (Response::Fetch(fetch), Some(isolation)) = (response, request.isolation) else { return };
         let batches =
@@ -292,10 +338,20 @@ impl<'a> Traffic<'a> {
         }
     }
 
-    /// Returns the commit that moved past the record. If several groups consume the input, it is unknown which of them
-    /// writes the output, and there is none.
+    /// Returns the commit that moved past the record, or the acknowledgement that finished it. If several groups
+    /// consume the input, it is unknown which of them writes the output, and there is none.
     pub fn passing_commit(&self) -> Option<usize> {
-        self.passing_commits.values().next().copied().filter(|_| self.passing_groups.len() == 1)
+        let finishes = |one: &Exchange| {
+            matches!(one.about, About::Acknowledged(kind) if kind != AcknowledgeType::Release)
+                && !matches!(one.result, Some(Err(_)))
+        };
+        match (self.passing_groups.len(), &self.shares[..]) {
+            (1, []) => self.passing_commits.values().next().copied(),
+            (0, [(_, Entry { fate: Fate::Accepted | Fate::Rejected, .. })]) => {
+                self.exchanges.iter().rposition(finishes)
+            }
+            _ => None,
+        }
     }
 
     /// Returns the EndTxn request that follows a request of a transaction.
@@ -316,6 +372,12 @@ impl Exchange {
             _ => None,
         }
     }
+}
+
+/// Returns the record's partition as the requests of share groups name it.
+fn shared(finding: &Finding, world: &World) -> Option<TopicIdPartition> {
+    let TopicPartition { topic, partition } = finding.input.0;
+    Some((world.nodes.control_plane().topic_id(topic)?, partition))
 }
 
 /// Returns whether a step is a fault of the cluster or the network. The faults of clients are incidents.

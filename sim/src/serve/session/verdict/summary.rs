@@ -2,6 +2,7 @@
 
 use super::{Application, Checked, FailOn, LostRecord, Records, Transactions, Verdict};
 use crate::observers::trace::layout::{abbreviated, counted, harmless, offset_range};
+use crate::observers::trace::share_lines;
 use crate::serve::session::service::ServiceVerdict;
 use std::collections::BTreeSet;
 
@@ -20,6 +21,7 @@ pub(super) fn lines(verdict: &Verdict, unknown_names: Vec<String>) -> Vec<String
     let mut lines = Vec::from_iter(verdict.service.iter().flat_map(ServiceVerdict::findings));
     lines.extend(lost_records(&verdict.records));
     lines.extend(verdict.application.iter().flat_map(application_losses));
+    lines.extend(share_lines::damage(&verdict.share_groups));
     lines.extend(violations(verdict));
     let notes = verdict.application.iter().flat_map(application_notes);
     let (failures, notes): (Vec<_>, Vec<_>) = notes.partition(|(fails, _)| *fails);
@@ -33,6 +35,7 @@ pub(super) fn lines(verdict: &Verdict, unknown_names: Vec<String>) -> Vec<String
     lines.extend(verdict.application.iter().flat_map(not_judged));
     lines.extend(skipped(&verdict.records));
     lines.push(totals(verdict));
+    lines.extend(share_lines::totals(&verdict.share_groups));
     lines.extend(verdict.application.iter().filter(|it| it.has_reports).map(application_totals));
     lines.extend(verdict.service.iter().flat_map(ServiceVerdict::totals));
     lines.push(properties(verdict));

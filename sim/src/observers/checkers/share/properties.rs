@@ -1,0 +1,194 @@
+//! The properties of share groups.
+
+use crate::observers::checkers::{PropertyIndex, PropertyInfo, PropertyKind};
+use kafka::era::Release;
+
+pub(in crate::observers::checkers) mod share_single_holder {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_single_holder as usize,
+        name: "share-single-holder",
+        claim: "a leader lets a member of a share group acquire a record only if it is available: new, released, \
+             or after its lock or its holder's session has ended",
+        broken: "two members of a share group hold the same record",
+        also_called: "ShareSingleHolder",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "none",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_delivery_count {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_delivery_count as usize,
+        name: "share-delivery-count",
+        claim: "while a share-partition stays loaded, each delivery raises the delivery count of its record by \
+             exactly one, up to the limit, and nothing else changes the count",
+        broken: "the delivery count of a record is wrong",
+        also_called: "ShareDeliveryCount",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "deliveries that a former leader has not stored do not count",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_durable_acknowledgement {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_durable_acknowledgement as usize,
+        name: "share-durable-acknowledgement",
+        claim: "a leader takes an acknowledgement only from the member that holds the record, and confirms it \
+             only after it is committed in __share_group_state",
+        broken: "a leader confirms an acknowledgement that is not stored",
+        also_called: "ShareDurableAcknowledgement",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "none",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_no_redelivery {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_no_redelivery as usize,
+        name: "share-no-redelivery",
+        claim: "after a leader has confirmed that a record is accepted or rejected, no leader of the same or a \
+             later epoch delivers it again",
+        broken: "a share group gets a record again although its acknowledgement was confirmed",
+        also_called: "ShareNoRedelivery",
+        kind: PropertyKind::Promise,
+        since: Release::FIRST,
+        source: "KIP-932",
+        excused: "an operator may reset the group. The property does not apply after __share_group_state has lost \
+             committed records",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_start_offset {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_start_offset as usize,
+        name: "share-start-offset",
+        claim: "the start offset of a share-partition never falls, at its leader or in the stored state, and \
+             passes only records that are finished or deleted",
+        broken: "the start offset of a share-partition falls, or passes an unfinished record",
+        also_called: "ShareStartOffset",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "an operator may reset the group. The stored offset may fall after __share_group_state has lost \
+             committed records",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_archive_cause {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_archive_cause as usize,
+        name: "share-archive-cause",
+        claim: "a record is archived only if it is rejected, has reached the delivery limit, was aborted, or is \
+             not in the log",
+        broken: "a leader archives a record without a reason",
+        also_called: "ShareArchiveCause",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "none",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_committed_read {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_committed_read as usize,
+        name: "share-committed-read",
+        claim: "a share group gets only records below the high watermark. With \
+             share.isolation.level=read_committed, it gets only records below the last stable offset, and no \
+             aborted ones",
+        broken: "a share group gets an uncommitted or aborted record",
+        also_called: "ShareCommittedRead",
+        kind: PropertyKind::Promise,
+        since: Release::FIRST,
+        source: "KIP-932",
+        excused: "none",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_lock_limit {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_lock_limit as usize,
+        name: "share-lock-limit",
+        claim: "a fetch acquires new records only below group.share.partition.max.record.locks, and passes that \
+             limit by less than one record batch",
+        broken: "a share-partition has more in-flight records than its limit allows",
+        also_called: "ShareLockLimit",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "none",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_stored_state {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_stored_state as usize,
+        name: "share-stored-state",
+        claim: "a share coordinator stores no write with an older leader epoch or state epoch, and a new \
+             coordinator loads the state that was committed",
+        broken: "a share coordinator stores a fenced write, or loses state",
+        also_called: "ShareStoredState",
+        kind: PropertyKind::Mechanism,
+        since: Release::new(4, 1, 0),
+        source: "KIP-932",
+        excused: "the property does not apply after __share_group_state has lost committed records",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_no_skip {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_no_skip as usize,
+        name: "share-no-skip",
+        claim: "a share group is offered every record from its first start offset on",
+        broken: "a share group skips records and never gets them",
+        also_called: "ShareNoSkip",
+        kind: PropertyKind::Promise,
+        since: Release::FIRST,
+        source: "KIP-932",
+        excused: "records may be deleted before the group reads them, and an operator may reset the group",
+    };
+}
+
+pub(in crate::observers::checkers) mod share_progress {
+    use super::*;
+
+    pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+        number: PropertyIndex::share_progress as usize,
+        name: "share-progress",
+        claim: "at the end of the run, a share group with a running member has finished every readable record \
+             that was committed at least 20 seconds earlier",
+        broken: "a share group stops getting records",
+        also_called: "ShareProgress",
+        kind: PropertyKind::Liveness,
+        since: Release::NEXT,
+        source: "KIP-932",
+        excused: "the property does not apply to a partition without a leader, or while an application is still \
+             processing records",
+    };
+}

@@ -1,0 +1,171 @@
+//! Compares share groups with *share cases*: what one real broker answered and stored, request by request, for raw
+//! requests or for the calls of a share consumer.
+//!
+//! A case is a JSON object with the settings of its group and with `steps`. Each step has an action (`do`), and what
+//! Kafka did: its `answer`, the batches `written` to `__share_group_state`, and the `start` offset in that write.
+
+mod bench;
+
+use crate::scenarios::eras;
+use crate::scenarios::parse::not_json;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::{Path, Positions, Source};
+use bench::Bench;
+use kafka::messages::ApiKey;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// The most records of a step, and the most offsets of a range.
+const MOST_RECORDS: i64 = 100_000;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Case {
+    case: String,
+    kafka: String,
+    delivery_limit: i16,
+    max_locks: i32,
+    reset: String,
+    steps: Vec<Step>,
+}
+
+#[derive(Deserialize)]
+struct Step {
+    #[serde(flatten)]
+    action: Action,
+    answer: Option<Value>,
+    #[serde(default)]
+    written: Vec<Value>,
+    start: Option<i64>,
+}
+
+/// The first and the last offset, and their acknowledgement.
+type Acknowledged = (i64, i64, Kind);
+
+#[derive(Copy, Clone, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Kind {
+    Gap,
+    Accept,
+    Release,
+    Reject,
+    Renew,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "do", rename_all = "kebab-case")]
+enum Action {
+    Produce {
+        count: i64,
+    },
+    Fetch {
+        member: String,
+        session: i32,
+        max: i32,
+        #[serde(default)]
+        strict: bool,
+    },
+    Acknowledge {
+        member: String,
+        session: i32,
+        ranges: Vec<Acknowledged>,
+    },
+    Close {
+        member: String,
+    },
+    Disconnect {
+        member: String,
+    },
+    /// The locks that the step before has taken expire, and no others.
+    LocksEnd,
+    LeaderRestarts,
+    Consumer {
+        member: String,
+        mode: String,
+        max: i32,
+        #[serde(default)]
+        strict: bool,
+    },
+    Poll {
+        member: String,
+    },
+    Mark {
+        member: String,
+        ranges: Vec<Acknowledged>,
+    },
+    Commit {
+        member: String,
+    },
+}
+
+pub(crate) struct ShareCase {
+    source: Arc<Source>,
+    case: Case,
+}
+
+impl ShareCase {
+    pub fn is_in(source: &Source) -> bool {
+        #[derive(Deserialize)]
+        struct Head {
+            #[serde(rename = "deliveryLimit")]
+            limit: Option<IgnoredAny>,
+        }
+        serde_json::from_str::<Head>(&source.text).is_ok_and(|head| head.limit.is_some())
+    }
+
+    pub fn parse(source: Arc<Source>) -> Result<ShareCase, Problem> {
+        let case: Case = serde_json::from_str(&source.text).map_err(|error| not_json(&source, &error))?;
+        let parsed = ShareCase { source, case };
+        let at_release = |problem| parsed.locate(problem, &Path::default().key("kafka"));
+        if ApiKey::ShareFetch
+            .newest_version(eras::read(&parsed.case.kafka).map_err(at_release)?.release)
+            .is_none()
+        {
+            return Err(at_release(Problem::new("a share case needs Kafka 4.1 or later")));
+        }
+        if parsed.case.steps.iter().all(|step| step.answer.is_none() && step.written.is_empty()) {
+            return Err(Problem::new(format!(
+                "{} has no step with an `answer` or `written` to compare",
+                parsed.source.name
+            )));
+        }
+        Ok(parsed)
+    }
+
+    fn locate(&self, problem: Problem, path: &Path) -> Problem {
+        problem.at(&self.source, Positions::of(&self.source.text).find(path))
+    }
+
+    /// Plays the case up to its first difference. Returns the result in words, and whether there is no difference.
+    pub fn compare(&self) -> Result<(String, bool), Problem> {
+        let Case { case, kafka, steps, .. } = &self.case;
+        let mut bench = Bench::new(&self.case)
+            .map_err(|what| self.locate(Problem::new(what), &Path::default().key("case")))?;
+        for (index, step) in steps.iter().enumerate() {
+            let has_short_locks = matches!(steps.get(index + 1), Some(Step { action: Action::LocksEnd, .. }));
+            let at_step = |what| self.locate(Problem::new(what), &Path::default().key("steps").index(index));
+            let answer = bench.play(&step.action, has_short_locks).map_err(at_step)?;
+            let (written, start) = bench.take_written();
+            let own = [json!(answer), json!(written), json!(start.filter(|_| step.start.is_some()))];
+            let recorded = [
+                ("answer", json!(step.answer)),
+                ("written", json!(step.written)),
+                ("start", json!(step.start)),
+            ];
+            if let Some(((key, recorded), own)) =
+                recorded.into_iter().zip(own).find(|((_, recorded), own)| recorded != own)
+            {
+                return Ok((
+                    format!(
+                        "{case} (Kafka {kafka}): `{key}` differs at step {}\n  Kafka: {recorded}\n  Trial: {own}",
+                        index + 1
+                    ),
+                    false,
+                ));
+            }
+        }
+        Ok((format!("{case} (Kafka {kafka}): all {} steps are equal", steps.len()), true))
+    }
+}

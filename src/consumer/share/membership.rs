@@ -1,0 +1,188 @@
+//! A share consumer's side of the group protocol (`ShareMembershipManager`, `ShareHeartbeatRequestManager`).
+
+use super::Context;
+use crate::client::{Readiness, Route};
+use crate::common::share::TopicIdPartition;
+use crate::config::ConsumerConfig;
+use crate::error::ErrorCode;
+use crate::ids::{CallId, NodeId, Topic};
+use crate::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatResponse, JOIN, LEAVE};
+use crate::messages::find_coordinator::FindCoordinatorRequest;
+use crate::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
+use crate::messages::{Request, Response};
+use crate::node::{Channel, Env, random_member_id};
+use crate::note::{ClientNote, Note};
+use crate::time::Time;
+use std::sync::Arc;
+
+#[derive(Clone, Debug)]
+pub(super) struct Membership {
+    pub group: Arc<str>,
+    pub id: Arc<str>,
+    pub topics: Vec<Topic>,
+    pub assigned: Vec<TopicIdPartition>,
+    /// The member epoch, which is [`LEAVE`] after the member has sent the heartbeat that leaves.
+    epoch: i32,
+    /// Whether the coordinator has the current subscription.
+    is_subscription_known: bool,
+    coordinator: Option<NodeId>,
+    in_flight: Option<CallId>,
+    /// When the next request is due, and the number of requests in a row that have failed.
+    next_at: Time,
+    failures: u32,
+    /// When the member leaves, because its application has not polled for `max.poll.interval.ms`.
+    poll_deadline: Time,
+    pub failure: Option<ErrorCode>,
+}
+
+impl Membership {
+    pub fn new(config: &ConsumerConfig, env: &mut Env<'_>) -> Membership {
+        Membership {
+            group: config.group.id.clone().expect("a share consumer has a group.id"),
+            id: random_member_id(env.entropy),
+            topics: Vec::new(),
+            assigned: Vec::new(),
+            epoch: JOIN,
+            is_subscription_known: false,
+            coordinator: None,
+            in_flight: None,
+            next_at: env.now,
+            failures: 0,
+            poll_deadline: Time::NEVER,
+            failure: None,
+        }
+    }
+
+    pub fn subscribe(&mut self, topics: Vec<Topic>, now: Time) {
+        (self.topics, self.is_subscription_known, self.next_at) = (topics, false, now);
+    }
+
+    /// Handles a call of `poll`, which must be called again by `deadline`. A member that has left joins again.
+    pub fn on_poll(&mut self, deadline: Time) {
+        self.poll_deadline = deadline;
+        if self.epoch == LEAVE {
+            self.epoch = JOIN;
+        }
+    }
+
+    pub fn has_left(&self) -> bool {
+        self.epoch == LEAVE && self.in_flight.is_none()
+    }
+
+    /// Sends the request that is due. Returns when this must be called again.
+    pub fn send(&mut self, is_closing: bool, context: &mut Context<'_, '_>) -> Time {
+        let (now, leaves) = (context.env.now, is_closing || self.poll_deadline <= context.env.now);
+        if self.in_flight.is_some() || self.epoch == LEAVE {
+            return Time::NEVER;
+        } else if leaves && (self.coordinator.is_none() || self.failure.is_some()) {
+            (self.epoch, self.assigned) = (LEAVE, Vec::new());
+            return Time::NEVER;
+        } else if self.failure.is_some() {
+            return Time::NEVER;
+        } else if self.next_at > now && !leaves {
+            return self.next_at.min(self.poll_deadline);
+        }
+        let (route, request): (Route, Request) = match self.coordinator {
+            Some(node) => {
+                (Route { node, channel: Channel::Coordinator }, self.heartbeat(leaves, context.config).into())
+            }
+            None => {
+                let nodes = context.client.metadata.nodes();
+                let Some(node) = nodes.get(self.failures as usize % nodes.len().max(1)) else {
+                    return Time::NEVER;
+                };
+                ((*node).into(), FindCoordinatorRequest::of_group(&self.group).into())
+            }
+        };
+        match context.client.ready(route, context.env) {
+            Readiness::Waiting => return Time::NEVER,
+            Readiness::NotBefore(_) => self.retry(true, context),
+            Readiness::Ready => match context.client.version(route, request.api()) {
+                Some(version) => {
+                    self.in_flight = Some(context.client.send(route, version, request, true, context.env));
+                    self.is_subscription_known |= self.coordinator.is_some();
+                    if leaves {
+                        (self.epoch, self.assigned) = (LEAVE, Vec::new());
+                    }
+                    return Time::NEVER;
+                }
+                None => self.fail(ErrorCode::UNSUPPORTED_VERSION, context.env),
+            },
+        }
+        self.next_at
+    }
+
+    fn heartbeat(&self, leaves: bool, config: &ConsumerConfig) -> ShareGroupHeartbeatRequest {
+        let is_full = self.epoch == JOIN || !self.is_subscription_known;
+        ShareGroupHeartbeatRequest {
+            group: self.group.clone(),
+            member: self.id.clone(),
+            epoch: if leaves { LEAVE } else { self.epoch },
+            client: config.group.client.clone().unwrap_or_default(),
+            rack: config.client_rack.clone().filter(|rack| is_full && !rack.is_empty()),
+            topics: is_full.then(|| self.topics.iter().map(|topic| topic.name().into()).collect()),
+        }
+    }
+
+    fn retry(&mut self, finds_coordinator: bool, context: &mut Context<'_, '_>) {
+        self.coordinator.take_if(|_| finds_coordinator);
+        self.next_at = context.env.now + context.client.retry_backoff(self.failures, context.env);
+        (self.failures, self.is_subscription_known) = (self.failures + 1, false);
+    }
+
+    fn fail(&mut self, error: ErrorCode, env: &mut Env<'_>) {
+        env.note(|| Note::Client(ClientNote::ShareConsumerFailed { error }));
+        (self.failure, self.next_at) = (Some(error), env.now);
+    }
+
+    pub fn on_lost(&mut self, call: CallId, context: &mut Context<'_, '_>) {
+        if self.in_flight.take_if(|own| *own == call).is_some() {
+            self.retry(true, context);
+        }
+    }
+
+    /// Handles a response, or returns it if its request was not sent from here.
+    pub fn on_response(
+        &mut self,
+        call: CallId,
+        response: Response,
+        context: &mut Context<'_, '_>,
+    ) -> Option<Response> {
+        if self.in_flight.take_if(|own| *own == call).is_none() {
+            return Some(response);
+        }
+        match response.into_parts().0 {
+            Response::FindCoordinator(found) => match found.coordinator {
+                Ok((_, node)) => self.coordinator = Some(node),
+                Err(_) => self.retry(true, context),
+            },
+            Response::ShareGroupHeartbeat(response) if response.0.epoch == LEAVE || self.epoch == LEAVE => {}
+            Response::ShareGroupHeartbeat(response) => self.on_heartbeat(response.0, context),
+            other => unreachable!("a share consumer has not asked for {other:?}"),
+        }
+        None
+    }
+
+    fn on_heartbeat(&mut self, response: ConsumerGroupHeartbeatResponse, context: &mut Context<'_, '_>) {
+        match response.error {
+            None => {
+                (self.epoch, self.failures, self.next_at) =
+                    (response.epoch, 0, context.env.now + response.interval);
+                if let Some(assignment) = response.assignment {
+                    let partitions = assignment
+                        .into_iter()
+                        .flat_map(|(id, numbers)| numbers.into_iter().map(move |number| (id, number)));
+                    self.assigned = partitions.collect();
+                }
+            }
+            Some(ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
+                self.retry(true, context)
+            }
+            Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => self.retry(false, context),
+            Some(ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID) => {
+                (self.epoch, self.assigned) = (JOIN, Vec::new())
+            }
+            Some(error) => self.fail(error, context.env),
+        }
+    }
+}

@@ -1,0 +1,313 @@
+//! A member of a share group (`KafkaShareConsumer`), and its application.
+//!
+//! 1. The member joins its group and gets partitions (`membership`).
+//! 2. `poll` returns buffered records. If there are none, the consumer fetches from the leaders of its partitions until
+//!    one returns records (`sessions`).
+//! 3. With `share.acknowledgement.mode=implicit`, the next `poll` or `commitSync` accepts the records of the last poll.
+//!    With `explicit`, the application must acknowledge each of them first.
+//! 4. An acknowledgement goes to the broker that delivered the record, with the next fetch or by itself.
+//!
+//! Left out: records that cannot be deserialized, corrupt batches, and the callback of `commitAsync`.
+//!
+//! Internal: not covered by the compatibility promise.
+
+mod application;
+mod membership;
+mod sessions;
+
+use crate::client::NetworkClient;
+use crate::command::{MemberCommand, NodeCommand};
+use crate::common::share::{AcknowledgeType, ShareCommand, TopicIdPartition};
+use crate::config::ConsumerConfig;
+use crate::error::ErrorCode;
+use crate::ids::{NodeId, Topic, TopicPartition};
+use crate::node::{Env, Input};
+use crate::time::{Micros, Time};
+use application::Application;
+use bytes::Bytes;
+use membership::Membership;
+use sessions::Sessions;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+/// What the parts of a share consumer use of its process.
+pub(super) struct Context<'a, 'e> {
+    pub client: &'a mut NetworkClient,
+    pub config: &'a ConsumerConfig,
+    pub env: &'a mut Env<'e>,
+}
+
+/// An offset that the consumer has acquired.
+#[derive(Clone, Debug)]
+pub struct ShareRecord {
+    pub partition: TopicPartition,
+    pub offset: i64,
+    /// The delivery count.
+    pub count: i16,
+    value: Option<Bytes>,
+    /// The broker that has delivered the record, and the partition as that broker knows it.
+    source: (NodeId, TopicIdPartition),
+    /// Whether this is the last acquired record of its batch. `poll` does not stop within a batch.
+    ends_batch: bool,
+    acknowledgement: Option<AcknowledgeType>,
+    renewal: Renewal,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Renewal {
+    None,
+    Sent,
+    /// The broker has renewed the lock, so the next `poll` returns the record again.
+    Confirmed,
+}
+
+/// `poll` was called in the explicit mode although a record of the last poll was not acknowledged.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Unacknowledged;
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Phase {
+    Running,
+    Closing,
+    Closed,
+    /// A record has killed the process, which starts again at this time.
+    Killed(Time),
+}
+
+#[derive(Clone, Debug)]
+pub struct ShareConsumer {
+    phase: Phase,
+    membership: Membership,
+    sessions: Sessions,
+    /// The records that `poll` has not returned yet.
+    buffer: VecDeque<ShareRecord>,
+    /// The records that `poll` has returned, and whose acknowledgements have not been passed to a session.
+    returned: BTreeMap<(TopicPartition, i64), ShareRecord>,
+    application: Option<Application>,
+    /// When `close` stops waiting for the brokers.
+    close_deadline: Time,
+    /// The result of the last [`ShareCommand::Poll`].
+    pub polled: Result<Vec<ShareRecord>, Unacknowledged>,
+    /// How often a record has killed the process.
+    pub deaths: u64,
+    pub(super) wake_at: Time,
+}
+
+impl ShareConsumer {
+    pub(super) fn new(config: &ConsumerConfig, env: &mut Env<'_>) -> ShareConsumer {
+        ShareConsumer {
+            phase: Phase::Running,
+            membership: Membership::new(config, env),
+            sessions: Sessions::default(),
+            buffer: VecDeque::new(),
+            returned: BTreeMap::new(),
+            application: None,
+            close_deadline: Time::NEVER,
+            polled: Ok(Vec::new()),
+            deaths: 0,
+            wake_at: Time::NEVER,
+        }
+    }
+
+    pub fn group(&self) -> &Arc<str> {
+        &self.membership.group
+    }
+
+    pub fn member_id(&self) -> &Arc<str> {
+        &self.membership.id
+    }
+
+    pub fn topics(&self) -> &[Topic] {
+        &self.membership.topics
+    }
+
+    /// Returns whether the consumer has been closed, or has stopped with an error.
+    pub fn is_closed(&self) -> bool {
+        matches!(self.phase, Phase::Closing | Phase::Closed)
+    }
+
+    /// Returns the error with which the coordinator has refused the member for good.
+    pub fn failure(&self) -> Option<ErrorCode> {
+        self.membership.failure
+    }
+
+    /// Returns the result of the last `commitSync`, or `None` while that call has not returned.
+    pub fn commit_result(&self) -> Option<Result<(), ErrorCode>> {
+        self.sessions.commit_result()
+    }
+
+    /// Returns whether the application is processing records.
+    pub fn is_working(&self) -> bool {
+        self.application.as_ref().is_some_and(Application::is_working)
+    }
+
+    pub(super) fn on_command(&mut self, command: NodeCommand, context: &mut Context<'_, '_>) {
+        match command {
+            NodeCommand::Share(ShareCommand::Subscribe(topics, behaviour)) => {
+                if self.is_closed() {
+                    self.restart(context);
+                }
+                context.client.metadata.want_only(topics.iter().copied());
+                self.membership.subscribe(topics, context.env.now);
+                self.application =
+                    behaviour.map(|behaviour| Application::with(self.application.take(), behaviour));
+            }
+            NodeCommand::Share(ShareCommand::Poll) => self.polled = self.poll(context),
+            NodeCommand::Share(ShareCommand::Acknowledge(partition, offsets, kind)) => {
+                offsets.for_each(|offset| self.acknowledge(partition, offset, kind));
+            }
+            NodeCommand::Share(ShareCommand::Commit) => self.commit(context),
+            NodeCommand::Member(MemberCommand::Close) if self.phase == Phase::Running => self.close(context),
+            NodeCommand::Member(MemberCommand::Close) if !self.is_closed() => self.phase = Phase::Closed,
+            // A share consumer has none of the other methods of a consumer.
+            _ => {}
+        }
+        self.run(context);
+    }
+
+    pub(super) fn on_input(&mut self, input: Input, context: &mut Context<'_, '_>) {
+        if let Some((call, response)) = context.client.handle(input, context.env)
+            && let Some(response) = self.membership.on_response(call, response, context)
+        {
+            self.buffer.extend(self.sessions.on_response(call, response, context));
+        }
+        self.run(context);
+    }
+
+    fn run(&mut self, context: &mut Context<'_, '_>) {
+        if matches!(self.phase, Phase::Killed(until) if until <= context.env.now) {
+            self.restart(context);
+        }
+        let mut wake_at = Time::NEVER;
+        if matches!(self.phase, Phase::Running | Phase::Closing) {
+            context.client.poll(context.env);
+            while let Some(call) = context.client.next_lost() {
+                self.membership.on_lost(call, context);
+                self.sessions.on_lost(call, context);
+            }
+            wake_at = self.sessions.expire(context);
+            self.apply_renewals();
+            wake_at = wake_at.min(self.run_application(context));
+        }
+        if self.phase == Phase::Running && self.failure().is_some() {
+            self.close(context);
+        }
+        if matches!(self.phase, Phase::Running | Phase::Closing) {
+            let is_closing = self.phase == Phase::Closing;
+            wake_at = wake_at.min(self.sessions.send(&self.membership, is_closing, context));
+            wake_at = wake_at.min(self.membership.send(is_closing && self.sessions.is_empty(), context));
+            if is_closing
+                && (self.membership.has_left() && self.sessions.is_empty()
+                    || self.close_deadline <= context.env.now)
+            {
+                self.end(Phase::Closed, context);
+            }
+        }
+        self.wake_at = match self.phase {
+            Phase::Running | Phase::Closing => {
+                wake_at.min(self.close_deadline).min(context.client.deadline(context.env.now))
+            }
+            Phase::Killed(until) => until,
+            Phase::Closed => Time::NEVER,
+        };
+    }
+
+    /// Closes all connections, as the end of the process does.
+    fn end(&mut self, phase: Phase, context: &mut Context<'_, '_>) {
+        context.client.close_all(context.env);
+        self.application.iter_mut().for_each(Application::drop_work);
+        self.phase = phase;
+    }
+
+    /// Replaces the consumer with a new one that has the same subscription and application.
+    fn restart(&mut self, context: &mut Context<'_, '_>) {
+        self.end(Phase::Running, context);
+        let (topics, application, deaths) = (self.topics().to_vec(), self.application.take(), self.deaths);
+        *self = ShareConsumer { application, deaths, ..ShareConsumer::new(context.config, context.env) };
+        self.membership.subscribe(topics, context.env.now);
+    }
+
+    /// Starts to close. The records of the last poll are not accepted, even in the implicit mode.
+    fn close(&mut self, context: &mut Context<'_, '_>) {
+        const CLOSE_TIMEOUT: Micros = Micros::from_millis(30_000);
+        self.pass_acknowledgements(false);
+        self.close_deadline = context.env.now + CLOSE_TIMEOUT;
+        self.application.iter_mut().for_each(Application::drop_work);
+        self.phase = Phase::Closing;
+    }
+
+    fn acknowledge(&mut self, partition: TopicPartition, offset: i64, kind: AcknowledgeType) {
+        self.returned.entry((partition, offset)).and_modify(|record| record.acknowledgement = Some(kind));
+    }
+
+    fn accept_implicitly(&mut self, config: &ConsumerConfig) {
+        for record in self.returned.values_mut().filter(|_| !config.acknowledges_explicitly) {
+            record.acknowledgement.get_or_insert(AcknowledgeType::Accept);
+        }
+    }
+
+    /// Passes the acknowledgements to their sessions, which send them with the next fetch or by themselves.
+    fn pass_acknowledgements(&mut self, with_fetch: bool) {
+        self.returned.retain(|_, record| {
+            let Some(kind) = record.acknowledgement.take() else { return true };
+            self.sessions.acknowledge(record.source, record.offset, kind, with_fetch);
+            record.renewal = Renewal::Sent;
+            kind == AcknowledgeType::Renew
+        });
+    }
+
+    fn apply_renewals(&mut self) {
+        let results = self.sessions.take_renewals();
+        if !results.is_empty() {
+            self.returned.retain(|_, record| {
+                let is_renewed = results
+                    .get(&(record.source.1, record.offset))
+                    .filter(|_| record.renewal == Renewal::Sent);
+                record.renewal = is_renewed.map_or(record.renewal, |_| Renewal::Confirmed);
+                is_renewed != Some(&false)
+            });
+        }
+    }
+
+    fn commit(&mut self, context: &mut Context<'_, '_>) {
+        self.accept_implicitly(context.config);
+        self.pass_acknowledgements(false);
+        let timeout = context.config.group.api_timeout.unwrap_or(context.config.request_timeout);
+        self.sessions.begin_commit(context.env.now + timeout);
+    }
+
+    fn poll(&mut self, context: &mut Context<'_, '_>) -> Result<Vec<ShareRecord>, Unacknowledged> {
+        self.accept_implicitly(context.config);
+        if self
+            .returned
+            .values()
+            .any(|record| record.acknowledgement.is_none() && record.renewal == Renewal::None)
+        {
+            return Err(Unacknowledged);
+        }
+        let renews = self
+            .returned
+            .values()
+            .any(|it| it.acknowledgement.is_none_or(|kind| kind == AcknowledgeType::Renew));
+        self.pass_acknowledgements(self.buffer.is_empty() && !renews);
+        let mut records = Vec::new();
+        for record in self.returned.values_mut().filter(|record| record.renewal == Renewal::Confirmed) {
+            record.renewal = Renewal::None;
+            records.push(record.clone());
+        }
+        let most = context.config.group.max_poll_records as usize;
+        while !renews && (records.len() < most || records.last().is_some_and(|it| !it.ends_batch)) {
+            let Some(record) = self.buffer.pop_front() else { break };
+            records.extend(record.acknowledgement.is_none().then(|| record.clone()));
+            self.returned.insert((record.partition, record.offset), record);
+        }
+        if records.is_empty() && !renews {
+            // Only gaps have been acquired, if anything.
+            self.pass_acknowledgements(false);
+            self.sessions.wants_records = true;
+        }
+        let interval = context.config.group.max_poll_interval;
+        self.membership.on_poll(if records.is_empty() { Time::NEVER } else { context.env.now + interval });
+        Ok(records)
+    }
+}

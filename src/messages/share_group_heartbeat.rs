@@ -1,0 +1,42 @@
+//! ShareGroupHeartbeat (API key 76): a member of a share group joins, gets its assignment, and leaves (KIP-932).
+//!
+//! Internal: not covered by the compatibility promise.
+
+use super::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
+use crate::era::Release;
+use std::sync::Arc;
+
+pub const VERSIONS: &[(Release, i16)] = &[(Release::new(4, 1, 0), 1)];
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ShareGroupHeartbeatRequest {
+    pub group: Arc<str>,
+    pub member: Arc<str>,
+    /// The member epoch: 0 to join, and -1 to leave.
+    pub epoch: i32,
+    /// The `client.id`.
+    pub client: Arc<str>,
+    /// The `client.rack`. `None` if it has not changed.
+    pub rack: Option<Arc<str>>,
+    /// The names of the subscribed topics. `None` if they have not changed.
+    pub topics: Option<Vec<Arc<str>>>,
+}
+
+/// The response has the same fields as that for a member of a consumer group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ShareGroupHeartbeatResponse(pub ConsumerGroupHeartbeatResponse);
+
+impl ShareGroupHeartbeatRequest {
+    pub fn wire_size(&self) -> u64 {
+        let texts = [&self.group, &self.member].into_iter().chain(self.topics.iter().flatten());
+        24 + texts.map(|text| 1 + text.len() as u64).sum::<u64>()
+    }
+}
+
+impl ShareGroupHeartbeatResponse {
+    pub fn wire_size(&self) -> u64 {
+        self.0.wire_size()
+    }
+}
+
+same_in_all_versions!(ShareGroupHeartbeatRequest);
