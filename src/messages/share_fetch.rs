@@ -74,8 +74,7 @@ impl ShareFetchRequest {
 impl ShareFetchResponse {
     pub fn wire_size(&self) -> u64 {
         let size = |records: &SharedRecords| {
-            19 * records.acquired.len() as u64
-                + records.batches.iter().map(|it| it.size() as u64).sum::<u64>()
+            19 * records.acquired.len() as u64 + records.batches.iter().map(|it| it.size()).sum::<u64>()
         };
         self.session.wire_size()
             + self.fetched.values().map(|it| 40 + it.as_ref().map_or(0, size)).sum::<u64>()

@@ -58,7 +58,7 @@ pub struct Figures {
     /// The number of records that were delivered more than once to the same group, or to the same consumer without a
     /// group.
     pub read_again: u64,
-    /// Whether the scenario has consumers other than share consumers.
+    /// Whether the scenario has consumers. In a run with share groups, only those that subscribe or assign count.
     pub has_readers: bool,
     /// The number of `poll` calls that threw, by exception.
     pub failed_polls: BTreeMap<String, u64>,
@@ -95,10 +95,12 @@ impl Figures {
             under_way: ledger.records_under_way(),
             read_once,
             read_again,
-            has_readers: nodes
-                .slots
-                .iter()
-                .any(|slot| matches!(&*slot.process, Process::Consumer(it) if it.share().is_none())),
+            has_readers: nodes.slots.iter().any(|slot| match &*slot.process {
+                Process::Consumer(it) => {
+                    audit.shares.is_empty() || it.member().is_some() || !it.assigned().is_empty()
+                }
+                _ => false,
+            }),
             mean_wait: waited.checked_div(records).map(Micros),
             unread: outages.unread(world.now()).collect(),
             never_sent: audit.never_sent.iter().map(|missing| missing.records).sum(),

@@ -71,6 +71,14 @@ fn what_a_share_consumer_cannot_do_is_reported() {
             "a share consumer refuses",
         ),
         ("4.4", &none, vec![share(json!({})), subscribe.clone()], "is a share consumer"),
+        (
+            "4.4",
+            &none,
+            vec![share(json!({})), json!({ "expect": { "not": { "read": "m1" } } })],
+            "`read` does not see",
+        ),
+        ("4.4", &none, vec![share(json!({})), json!({ "expect": { "caught_up": "g" } })], "is a share group"),
+        ("4.4", &explicit, vec![share(json!({ "rejects": "m1", "releases": "m1" }))], "both in"),
         ("4.4", &explicit, vec![subscribe], "share.acknowledgement.mode has no effect"),
     ] {
         let said = said_about(release, settings, &steps);

@@ -4,8 +4,10 @@ use super::Zoom;
 use super::group_lines::partitions;
 use super::layout::few;
 use super::lines::LineContext;
+use crate::base::nodes::{NodeSlot, Nodes, Process};
 use crate::observers::checkers::share::account::{Entry, Fate, ShareAccount};
 use kafka::era::Era;
+use kafka::error::KafkaError;
 use kafka::messages::share_acknowledge::{CLOSE, OPEN, ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use kafka::messages::share_state::{self, StateCall};
 use kafka::messages::{Request, Response};
@@ -157,7 +159,7 @@ pub(super) fn response(response: &Response, era: &Era) -> Option<String> {
 }
 
 /// Returns what has become of the records at these offsets, for the audit.
-pub(super) fn fate_of(account: &ShareAccount, range: Range<i64>) -> Option<String> {
+pub(crate) fn fate_of(account: &ShareAccount, range: Range<i64>) -> Option<String> {
     let entry = |Entry { fate, deliveries, .. }: &Entry| match deliveries {
         0 => fate.names().1.to_owned(),
         1 if *fate == Fate::Accepted => fate.names().1.to_owned(),
@@ -210,6 +212,18 @@ pub(crate) fn damage(accounts: &[ShareAccount]) -> Vec<String> {
         phrases.extend(account.stalled_for.map(stall));
     }
     phrases
+}
+
+/// Returns a phrase for each share consumer that has stopped, because it cannot join its group.
+pub(crate) fn failures(nodes: &Nodes) -> Vec<String> {
+    let failure = |slot: &NodeSlot| {
+        let Process::Consumer(consumer) = &*slot.process else { return None };
+        let error = consumer.share()?.failure()?;
+        let hint =
+            if error == KafkaError::UnsupportedVersion.into() { " (it needs share.version 1)" } else { "" };
+        Some(format!("{} CANNOT JOIN its share group: {}{hint}", slot.name, error.newest_name()))
+    };
+    nodes.slots.iter().filter_map(failure).collect()
 }
 
 /// Returns a line with the totals of each share group.

@@ -20,7 +20,7 @@ pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
         let problem = Problem::new(format!("{name} is a share consumer, to which this does not apply"));
         return Err((
             path.clone(),
-            problem.help("describe its application in `share_subscribe`, and use the condition `share`"),
+            problem.help("a share consumer has the steps `share_subscribe` and `close`, faults such as `kill`, and the condition `share`"),
         ));
     }
     in_group(names, name, path)
@@ -50,9 +50,18 @@ pub fn members(names: &Names, many: &Many<String>, path: &Path) -> Result<(), Fo
     many.0.iter().enumerate().try_for_each(|(index, name)| member(names, name, &path.index(index)))
 }
 
-/// Checks that the scenario uses the consumer group `name`: a consumer belongs to the group, or a producer commits
-/// offsets for it.
+/// Checks that the scenario uses the group `name`, and that it is not a share group.
 pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
+    if names.share_consumers.iter().any(|consumer| group_of(names, consumer) == Some(name)) {
+        let problem = Problem::new(format!("`{name}` is a share group, to which this does not apply"));
+        return Err((path.clone(), problem.help("use the condition `share`")));
+    }
+    any_group(names, name, path)
+}
+
+/// Checks that the scenario uses the group `name`: a consumer belongs to the group, or a producer commits offsets for
+/// it.
+pub fn any_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     let groups = names.clients.iter().filter_map(|client| group_of(names, &client.name));
     let mut groups: Vec<&str> = groups.chain(names.groups.iter().map(String::as_str)).collect();
     groups.sort_unstable();

@@ -127,9 +127,20 @@ impl Claim<Many<String>> for claim::Failed {
 
 impl Claim<Reading> for claim::Read {
     fn check(reading: &Reading, names: &Names, path: &Path) -> Result<(), Found> {
-        let Some(by) = &reading.by else { return values(names, &reading.values, path) };
         let consumers = names.clients.iter().filter(|client| client.kind == ClientKind::Consumer);
         let mut consumers = consumers.map(|client| client.name.as_str());
+        if reading
+            .by
+            .as_ref()
+            .map_or(!names.share_consumers.is_empty(), |by| names.share_consumers.contains(by))
+        {
+            let problem = Problem::new("`read` does not see the records of a share consumer");
+            return Err((
+                path.clone(),
+                problem.help("use the condition `share`, or name another consumer in `by`"),
+            ));
+        }
+        let Some(by) = &reading.by else { return values(names, &reading.values, path) };
         if !consumers.clone().any(|name| name == by) {
             let problem = Problem::new(format!("there is no consumer `{by}`"));
             let problem = problem.near_or_list(by, consumers.by_ref()).help(

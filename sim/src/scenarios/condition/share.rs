@@ -3,7 +3,7 @@
 use super::{Claim, claim};
 use crate::observers::checkers::share::account::{Fate, ShareAccount};
 use crate::observers::trace::layout::counted;
-use crate::scenarios::check::members::group;
+use crate::scenarios::check::members::any_group;
 use crate::scenarios::check::mentions::partition_at;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
@@ -40,7 +40,11 @@ objects!(ShareIs);
 impl ShareIs {
     fn account(&self, watch: &Watch<'_>) -> Option<ShareAccount> {
         let mut all = watch.world.checks.share_accounts(&watch.world.nodes).into_iter();
-        all.find(|it| *it.group == *self.group && it.partition == self.of.0 && it.start.is_some())
+        all.find(|it| {
+            *it.group == *self.group
+                && it.partition == self.of.0
+                && (it.start.is_some() || self.records.is_some())
+        })
     }
 
     fn counts(&self) -> impl Iterator<Item = &(String, u64)> {
@@ -56,13 +60,11 @@ impl Claim<ShareIs> for claim::Share {
     fn check(is: &ShareIs, names: &Names, path: &Path) -> Result<(), Found> {
         let words = Fate::ALL.map(|fate| fate.names().0);
         if let Some((word, _)) = is.counts().find(|(word, _)| !words.contains(&word.as_str())) {
-            let problem = Problem::new(format!("`{word}` is not a fate of a record"))
-                .near_or_list(word, words.into_iter());
+            let problem =
+                Problem::new(format!("`{word}` is not a fate of a record")).near_or_list(word, words);
             return Err((path.key("records").name(word), problem));
         }
-        if !names.has_real_clients {
-            group(names, &is.group, &path.key("group"))?;
-        }
+        any_group(names, &is.group, &path.key("group"))?;
         partition_at(names, is.of.0, &path.key("of"))
     }
 

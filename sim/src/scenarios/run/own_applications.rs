@@ -129,11 +129,12 @@ impl OwnApplications {
 
     /// Returns a warning that names the application steps that are not kept.
     pub fn warning(&self) -> Option<String> {
+        let shared = if self.left_out.contains("share_subscribe") { "share consumers, " } else { "" };
         let verbs: Vec<String> = self.left_out.iter().map(|verb| format!("`{verb}`")).collect();
         (!verbs.is_empty()).then(|| {
             format!(
-                "some of the file's {} steps are NOT RUN: scripted transactions, changes to links and machines, and \
-                 steps after the file's first fault",
+                "some of the file's {} steps are NOT RUN: {shared}scripted transactions, changes to links and machines, \
+                 and steps after the file's first fault",
                 verbs.join(", ")
             )
         })

@@ -310,7 +310,7 @@ impl Victim {
 
     fn no_effect(&self, fault: ClientFault, run: &Runner<'_>) -> Option<String> {
         let missing = match fault {
-            ClientFault::Evict => "no group has a matching member",
+            ClientFault::Evict => "no consumer group has a matching member",
             ClientFault::Fence => "no coordinator knows a matching transactional id",
             ClientFault::TimeOut => "no matching transaction is open",
         };

@@ -324,7 +324,7 @@ impl Verb<RollingRestart> for verb::RollingRestart {
         let is_empty = roll.nodes(run, &Path::default()).is_ok_and(|nodes| nodes.is_empty());
         is_empty.then(|| match roll.of.to_string().as_str() {
             "controllers" => "the cluster has no separate controller that is running".to_owned(),
-            "consumers" => "no consumer that is running has a subscription".to_owned(),
+            "consumers" => "no running consumer, other than share consumers, has a subscription".to_owned(),
             _ => "no broker is running".to_owned(),
         })
     }

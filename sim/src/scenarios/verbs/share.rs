@@ -2,7 +2,7 @@
 
 use super::admin::committed;
 use super::{Verb, verb};
-use crate::scenarios::check::members::{group, in_group};
+use crate::scenarios::check::members::{any_group, in_group};
 use crate::scenarios::check::mentions::{topic, value};
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::names::Names;
@@ -127,6 +127,11 @@ impl ShareSubscribe {
                 "{name} is a share consumer, but its entry describes the application of another consumer"
             ))
             .help("keep only Kafka's settings in its entry, and put `processing` into this step")
+        } else if let Some(both) =
+            values(&self.rejects).find(|it| values(&self.releases).any(|other| other == *it))
+        {
+            Problem::new(format!("`{both}` is both in `rejects` and in `releases`"))
+                .help("remove one of them")
         } else if acknowledges && !is_explicit {
             Problem::new(format!("{name} acknowledges implicitly, so it cannot release, reject or renew"))
                 .help("set its `share.acknowledgement.mode` to `explicit`")
@@ -218,7 +223,7 @@ impl Verb<SetGroup> for verb::SetGroup {
                 Problem::new("`settings` is empty; expected at least one setting"),
             ));
         }
-        if names.has_real_clients { Ok(()) } else { group(names, &step.group, &path.key("group")) }
+        any_group(names, &step.group, &path.key("group"))
     }
 
     fn exists(_: &SetGroup, cluster: &Cluster<'_>) -> Result<(), Problem> {

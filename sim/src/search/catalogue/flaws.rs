@@ -241,7 +241,11 @@ pub const FLAWS: &[Flaw] = &[
         NEEDS_NEW_COORDINATOR
     ),
     flaw!("share-groups/one-slow-record", Rule("lock-limit", "within-fetch"), NEEDS_NEW_COORDINATOR),
-    flaw!("share-groups/start-inside-a-batch", Rule("start-within-batch", "from-start"), NEEDS_NEW_COORDINATOR),
+    flaw!(
+        "share-groups/start-inside-a-batch",
+        Rule("start-within-batch", "from-start"),
+        NEEDS_NEW_COORDINATOR
+    ),
 ];
 
 impl Flaw {
@@ -292,7 +296,10 @@ impl Flaw {
     /// Returns the category whose trials look for this bug.
     pub(crate) fn category(&self) -> BugCategory {
         match self.mended_by {
-            _ if ["quorum/", "consumer-protocol/", "share-groups/"].iter().any(|it| self.scenario.starts_with(it)) => {
+            _ if ["quorum/", "consumer-protocol/", "share-groups/"]
+                .iter()
+                .any(|it| self.scenario.starts_with(it)) =>
+            {
                 BugCategory::Quorum
             }
             _ if self.scenario.starts_with("transactions/") => BugCategory::Transactions,

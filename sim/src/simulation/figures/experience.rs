@@ -25,6 +25,8 @@ pub(crate) struct Experience {
     pub processing_latency: Histogram,
     pub readers: Vec<ReaderFigures>,
     shares: Vec<ShareAccount>,
+    /// What has gone wrong in share groups, in words.
+    share_damage: Vec<String>,
 }
 
 impl Experience {
@@ -48,7 +50,8 @@ impl Experience {
         let readers = world.checks.reader_figures(audit, &seen);
         let mut processing_latency = Histogram::default();
         readers.iter().for_each(|reader| processing_latency.merge(&reader.latency));
-        Experience { send_latency, processing_latency, readers, shares: audit.shares.clone() }
+        let share_damage = [share_lines::failures(&world.nodes), share_lines::damage(&audit.shares)].concat();
+        Experience { send_latency, processing_latency, readers, shares: audit.shares.clone(), share_damage }
     }
 
     /// Returns the sum of a count over all readers.
@@ -82,14 +85,14 @@ impl Experience {
             true => format!("{} makes NO PROGRESS", reader.name),
             false => format!("{} has a partition WITHOUT AN OWNER", reader.name),
         };
-        stuck.map(phrase).chain(share_lines::damage(&self.shares)).collect()
+        stuck.map(phrase).chain(self.share_damage.iter().cloned()).collect()
     }
 
     /// Returns a sentence for each way in which a reader is stuck when the run ends, with the reason.
     pub fn stalls_in_words(&self) -> Vec<String> {
         self.stalls()
             .map(|(reader, stall)| stall_in_words(&reader.name, stall))
-            .chain(share_lines::damage(&self.shares))
+            .chain(self.share_damage.iter().cloned())
             .collect()
     }
 

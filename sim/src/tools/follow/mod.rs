@@ -17,6 +17,7 @@ mod tracker;
 
 use crate::base::record_name::RecordName;
 use crate::observers::trace::layout::{few, harmless};
+use crate::observers::trace::share_lines;
 use crate::scenarios::problem::{Problem, near};
 use crate::scenarios::run::{RunResult, run_watched};
 use crate::scenarios::validate::ValidScenario;
@@ -125,7 +126,15 @@ pub(crate) fn trace(
     let (mut events, results) = producer::calls(&sends, &result.world);
     events.extend(requests.events);
     let explained = causes.explained;
-    let (summary, places) = places::at_the_end(&tracker, &result.world);
+    let (mut summary, places) = places::at_the_end(&tracker, &result.world);
+    for append in &tracker.appends {
+        let (accounts, Offset(offset)) = (result.audit.shares.iter(), append.record.offset);
+        let is_kept = places.iter().any(|it| it.offset == offset && it.in_log && it.role == "leader");
+        let own = accounts.filter(|account| account.partition == append.partition && is_kept);
+        for fate in own.filter_map(|account| share_lines::fate_of(account, offset..offset + 1)) {
+            summary += &format!(" In share {fate}.");
+        }
+    }
     for (index, text) in explained {
         tracker.events[index].text = text;
     }

@@ -236,9 +236,11 @@ impl SharesSeen {
         let mut all = Vec::from_iter(loaded.map(|(key, seen)| (&key.group, seen.partition, Some(seen))));
         let known = BTreeSet::from_iter(all.iter().map(|(group, partition, _)| (*group, *partition)));
         for (group, topic) in &subscribed {
-            let unloaded = history
-                .partitions()
-                .filter(|it| it.topic.name() == *topic && !known.contains(&(*group, *it)));
+            let unloaded = history.partitions().filter(|it| {
+                it.topic.name() == *topic
+                    && nodes.control_plane().partition_state(*it).is_some()
+                    && !known.contains(&(*group, *it))
+            });
             all.extend(unloaded.map(|partition| (*group, partition, None)));
         }
         all.sort_by_key(|(group, partition, _)| (*group, *partition));

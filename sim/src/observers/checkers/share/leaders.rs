@@ -132,7 +132,14 @@ impl SharesSeen {
         seen.reads_committed = config.reads_committed;
         seen.on_stored(stored, config.delivery_limit);
         for offsets in seen.pass(leader, start) {
-            let detail = format!(", because it has loaded the share-partition with the start offset {start}");
+            let detail = match stored.start {
+                None => format!(
+                    ", because no start offset was stored, and share.auto.offset.reset now gives {start}"
+                ),
+                Some(_) => {
+                    format!(", because it has loaded the share-partition with the start offset {start}")
+                }
+            };
             leader.report(&share_no_skip::INFO, &offsets, ("skips", &detail), context);
         }
         let mut records = Ranges::default();

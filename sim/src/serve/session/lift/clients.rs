@@ -5,11 +5,13 @@ use kafka::consumer::protocol::read_topics;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::messages::Request;
+use kafka::messages::complete_incremental_alter_configs::ConfigOperation;
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::fetch::{FetchRequest, IsolationLevel};
 use kafka::messages::join_group::JoinGroupRequest;
 use kafka::messages::leave_group::LeaveGroupRequest;
 use kafka::messages::produce::{Acks, ProduceRequest};
+use kafka::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,7 +166,24 @@ impl Clients {
             Request::ConsumerGroupHeartbeat(heartbeat) if heartbeat.epoch >= 0 => {
                 self.on_heartbeat(now, id, heartbeat, is_usable)
             }
+            Request::ShareGroupHeartbeat(heartbeat) if heartbeat.epoch >= 0 => {
+                let topics =
+                    heartbeat.topics.iter().flatten().filter_map(|name| Topic::existing(name)).collect();
+                let settings = || json!({ "group.id": &*heartbeat.group });
+                self.subscribe((now, "share_subscribe"), (id, &heartbeat.group), topics, is_usable, settings)
+            }
+            Request::AlterGroupConfigs(alter) if !alter.validate_only => {
+                let set = alter.operations.iter().filter(|(name, _)| name.starts_with("share.")).filter_map(
+                    |(name, it)| match it {
+                        ConfigOperation::Set(value) => Some((name.clone(), json!(value))),
+                        _ => None,
+                    },
+                );
+                let step = json!({ "set_group": { "group": &*alter.group, "settings": Value::from_iter(set.clone()) }, "allow_no_effect": true });
+                self.actions.extend((set.count() > 0).then_some((now, Action::Step(step))));
+            }
             Request::LeaveGroup(LeaveGroupRequest { group, .. })
+            | Request::ShareGroupHeartbeat(ShareGroupHeartbeatRequest { group, .. })
             | Request::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest { group, .. }) => {
                 if let Some(index) = self.running.remove(&(id.clone(), Identity::Member(group.clone()))) {
                     self.actions.push((now, Action::Step(json!({ "close": self.all[index].name }))));
@@ -280,7 +299,7 @@ impl Clients {
         self.members.insert(id.clone());
         let Some((assignor, subscription)) = join.protocols.first() else { return };
         let topics = read_topics(subscription, Topic::existing).unwrap_or_default();
-        self.subscribe(now, (id, &join.group), topics, is_usable, || {
+        self.subscribe((now, "subscribe"), (id, &join.group), topics, is_usable, || {
             let mut settings = json!({
                 "group.id": &*join.group,
                 "auto.offset.reset": "earliest",
@@ -311,7 +330,7 @@ impl Clients {
     ) {
         self.members.insert(id.clone());
         let topics = heartbeat.topics.iter().flatten().filter_map(|name| Topic::existing(name)).collect();
-        self.subscribe(now, (id, &heartbeat.group), topics, is_usable, || {
+        self.subscribe((now, "subscribe"), (id, &heartbeat.group), topics, is_usable, || {
             let mut settings = json!({ "group.id": &*heartbeat.group, "group.protocol": "consumer", "auto.offset.reset": "earliest" });
             let timeout = heartbeat.rebalance_timeout.map(|timeout| timeout.max(1).to_string().into());
             let optional = [("group.instance.id", &heartbeat.instance), ("group.remote.assignor", &heartbeat.assignor), ("max.poll.interval.ms", &timeout)];
@@ -322,10 +341,11 @@ impl Clients {
         });
     }
 
-    /// Lets the member that a client has in a group subscribe to topics. A new member gets the `settings`.
+    /// Lets the member that a client has in a group subscribe to topics, with the step `verb`. A new member gets the
+    /// `settings`.
     fn subscribe(
         &mut self,
-        now: Time,
+        (now, verb): (Time, &str),
         (id, group): (&Arc<str>, &Arc<str>),
         mut topics: Vec<Topic>,
         is_usable: IsUsable<'_>,
@@ -341,8 +361,7 @@ impl Clients {
         let member = &mut self.all[index];
         if member.topics != topics {
             let names: Vec<&str> = topics.iter().map(|topic| topic.name()).collect();
-            self.actions
-                .push((now, Action::Step(json!({ "subscribe": { "by": member.name, "to": names } }))));
+            self.actions.push((now, Action::Step(json!({ verb: { "by": member.name, "to": names } }))));
             member.topics = topics;
         }
     }
