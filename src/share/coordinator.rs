@@ -172,7 +172,7 @@ impl ShareCoordinator {
             StateCall::Initialize { state_epoch, start, is_reset } => {
                 check_state_epoch(state_epoch)?;
                 if !is_reset
-                    && stored.is_some_and(|it| it.updates > 0)
+                    && state.is_some_and(|it| it.start.is_some())
                     && rules.repeated_initialization.is_ignored()
                 {
                     return Ok((None, None));

@@ -58,7 +58,7 @@ pub struct Figures {
     /// The number of records that were delivered more than once to the same group, or to the same consumer without a
     /// group.
     pub read_again: u64,
-    /// Whether the scenario has consumers. In a run with share groups, only those that subscribe or assign count.
+    /// Whether the scenario has consumers. In a run with share consumers, only those that subscribe or assign count.
     pub has_readers: bool,
     /// The number of `poll` calls that threw, by exception.
     pub failed_polls: BTreeMap<String, u64>,
@@ -91,13 +91,17 @@ impl Figures {
             let count = send.count as u64;
             (records + count, waited + send.waited(world.now()).0 * count)
         });
+        let has_share_consumers = nodes
+            .slots
+            .iter()
+            .any(|slot| matches!(&*slot.process, Process::Consumer(it) if it.share().is_some()));
         let mut figures = Figures {
             under_way: ledger.records_under_way(),
             read_once,
             read_again,
             has_readers: nodes.slots.iter().any(|slot| match &*slot.process {
                 Process::Consumer(it) => {
-                    audit.shares.is_empty() || it.member().is_some() || !it.assigned().is_empty()
+                    !has_share_consumers || it.member().is_some() || !it.assigned().is_empty()
                 }
                 _ => false,
             }),

@@ -77,6 +77,7 @@ impl Identity {
             Request::SyncGroup(it) => Some((&it.group, &it.member)),
             Request::Heartbeat(it) => Some((&it.group, &it.member)),
             Request::ConsumerGroupHeartbeat(it) => Some((&it.group, &it.member)),
+            Request::ShareGroupHeartbeat(it) => Some((&it.group, &it.member)),
             Request::OffsetCommit(it) => Some((&it.group, &it.member)),
             Request::TxnOffsetCommit(it) => Some((&it.group.group, &it.group.member)),
             _ => None,
@@ -107,9 +108,15 @@ impl ClientFault {
     pub fn apis(self) -> &'static [ApiKey] {
         use ApiKey::*;
         match self {
-            ClientFault::Evict => {
-                &[JoinGroup, SyncGroup, Heartbeat, ConsumerGroupHeartbeat, OffsetCommit, TxnOffsetCommit]
-            }
+            ClientFault::Evict => &[
+                JoinGroup,
+                SyncGroup,
+                Heartbeat,
+                ConsumerGroupHeartbeat,
+                OffsetCommit,
+                TxnOffsetCommit,
+                ShareGroupHeartbeat,
+            ],
             ClientFault::Fence | ClientFault::TimeOut => {
                 &[Produce, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn]
             }
@@ -207,7 +214,12 @@ impl World {
             let command = match (fault, victim.clone()) {
                 (ClientFault::Evict, Identity::Member { group, member }) => {
                     let known = GroupView::of(broker.groups(), &group)?;
-                    let is_member = known.has(&member) || known.stored.pending.contains_key(&member);
+                    let shares = broker
+                        .groups()
+                        .share_group(&group)
+                        .is_some_and(|it| it.members.contains_key(&member));
+                    let is_member =
+                        shares || known.has(&member) || known.stored.pending.contains_key(&member);
                     is_member.then_some(NodeCommand::EvictMember { group, member })
                 }
                 (ClientFault::Fence, Identity::Producer(id)) => {

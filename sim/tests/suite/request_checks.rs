@@ -236,6 +236,7 @@ fn no_operator_verb_stops_a_broker_when_the_controller_is_older() {
                 cluster["settings"] = json!({ "transaction.state.log.num.partitions": 1 });
                 cluster["clients"] = json!({ "producer-1": { "transactional.id": "shop" } });
             }
+            cluster["clients"]["consumer-1"] = json!({ "group.id": "g" });
             if has_zookeeper && older.has_zookeeper() {
                 // Normally only broker 0 runs the older Kafka release. If that release is 0.10.2, all brokers run it,
                 // because the simulator cannot mix 0.10.2 brokers with later ones.

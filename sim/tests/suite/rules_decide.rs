@@ -27,6 +27,9 @@ const IN_GROUP_TESTS: &str =
 
 const IN_SHARE_TESTS: &str = "no story reaches it; `cluster_tests/share_groups.rs` shows each value";
 
+const IN_WHAT_IF: &str =
+    "no release has it: the `what_if` of a story in `share-groups` has a different result with it";
+
 const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
      shows it, and the producer has table tests";
 
@@ -57,6 +60,10 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         &["acknowledges", "fails-them"],
         "the simulated application holds no records of a broker while its session with that broker is reset",
     ),
+    ("first-start", &["at-once"], IN_WHAT_IF),
+    ("aborted-window", &["at-once"], IN_WHAT_IF),
+    ("share-leader-epoch", &["current"], IN_WHAT_IF),
+    ("repeated-initialization", &["ignored"], IN_WHAT_IF),
     ("failed-batch", &["last-error", "abortable"], TOLD_ALONE),
     (
         "offsets-of-members",

@@ -211,7 +211,7 @@ impl Shares {
             if !self.sessions.has_group(&session.0) {
                 self.drop_partitions(
                     |key, _| key.group == session.0,
-                    "the group's last session has disconnected",
+                    "no member of the group is connected any more",
                     env,
                 );
             }

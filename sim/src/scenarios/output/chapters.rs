@@ -361,6 +361,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "reused-offsets",
             "big-abort",
             "stale-leader-epoch",
+            "late-initialization",
             "start-inside-a-batch",
             "deleted-topic-stops-pruning",
         ],

@@ -298,6 +298,13 @@ impl Victim {
                         Identity::Member { group: group.name().clone(), member: member.id.clone() };
                     (identity, member.client.to_string())
                 }));
+                let shared = broker.groups().share_group(group.name()).into_iter().flat_map(|it| &it.members);
+                all.extend(shared.filter(|(_, it)| is_client(&it.subscription.client)).map(|(id, it)| {
+                    (
+                        Identity::Member { group: group.name().clone(), member: id.clone() },
+                        it.subscription.client.to_string(),
+                    )
+                }));
             }
             let ids = broker.transactions().into_iter().flat_map(|coordinator| coordinator.transactions());
             all.extend(
@@ -310,7 +317,7 @@ impl Victim {
 
     fn no_effect(&self, fault: ClientFault, run: &Runner<'_>) -> Option<String> {
         let missing = match fault {
-            ClientFault::Evict => "no consumer group has a matching member",
+            ClientFault::Evict => "no group has a matching member",
             ClientFault::Fence => "no coordinator knows a matching transactional id",
             ClientFault::TimeOut => "no matching transaction is open",
         };

@@ -114,13 +114,15 @@ fn add_member(draw: Draw, name: &str, group: &str, plan: &mut Draft<'_>) -> Shar
     let topics = BTreeSet::from_iter(
         plan.shape.partitions.iter().map(|(partition, _)| partition.topic.name().to_owned()),
     );
+    let (releases, rejects) = (record(7, 2).filter(|_| is_explicit), record(9, 3).filter(|_| is_explicit));
+    let rejects = rejects.filter(|value| releases.as_ref() != Some(value));
     ShareSubscribe {
         by: Many(vec![name.to_owned()]),
         to: Many(topics.into_iter().collect()),
         processing: Some(Span(millis(draw.of(4, &[1, 5, 20])))),
         slow: record(5, 3).map(|value| Table(vec![(value, Span(millis(2_500)))])),
-        releases: record(7, 2).filter(|_| is_explicit).map(|value| Many(vec![value])),
-        rejects: record(9, 3).filter(|_| is_explicit).map(|value| Many(vec![value])),
+        releases: releases.map(|value| Many(vec![value])),
+        rejects: rejects.map(|value| Many(vec![value])),
         dies_on: record(11, 5).map(|value| Many(vec![value])),
         renews: (is_explicit && has_renewals && draw.one_in(13, 3)).then_some(true),
         commits: draw.one_in(14, 2).then_some(true),
