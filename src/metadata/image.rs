@@ -300,6 +300,8 @@ impl MetadataImage {
     }
 
     /// Returns a copy of the settings of each group that has any.
+    ///
+    /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn group_settings(&self) -> BTreeMap<Arc<str>, StoredSettings> {
         let of_groups = self
