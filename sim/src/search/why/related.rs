@@ -72,7 +72,7 @@ pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<u
         }
         Scope::Transactions => of_transaction(),
         Scope::Producers if record.is_some() => of_transaction(),
-        Scope::Replication | Scope::Producers | Scope::Everything => {
+        Scope::Replication | Scope::Producers | Scope::Shares | Scope::Everything => {
             let high_watermark =
                 places(&|fact| fact.kind == "HighWatermarkAdvanced" && !is_elsewhere(fact, partition));
             // The resignation of a ZooKeeper-based controller matters only if it leaves the cluster without one. A

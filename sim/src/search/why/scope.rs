@@ -21,6 +21,8 @@ pub(crate) enum Scope {
     /// The failure of a run is about transactions. Transactions depend on all other parts of Kafka, so the cause may be
     /// in any part.
     Transactions,
+    /// The failure is about the record states or the start offset of a share-partition.
+    Shares,
     /// The failure may have its cause in any part of Kafka. An example is a consumer that skips records.
     Everything,
 }
@@ -28,6 +30,20 @@ pub(crate) enum Scope {
 /// Assigns the correctness properties to the parts of Kafka that they check, such as replication or the metadata
 /// quorum. A property that is not listed may depend on any part ([`Scope::Everything`]).
 const PROPERTIES: &[(Scope, &[&str])] = &[
+    (
+        Scope::Shares,
+        &[
+            "share-archive-cause",
+            "share-delivery-count",
+            "share-durable-acknowledgement",
+            "share-lock-limit",
+            "share-no-redelivery",
+            "share-no-skip",
+            "share-single-holder",
+            "share-start-offset",
+            "share-stored-state",
+        ],
+    ),
     (Scope::Quorum, &["one-quorum-leader", "committed-metadata", "quorum-high-watermark"]),
     (
         Scope::Replication,
@@ -128,6 +144,7 @@ impl Scope {
             }
             Scope::Producers => !matches!(subject, Members | Coordinators),
             Scope::Groups => !matches!(subject, Producing),
+            Scope::Shares => !matches!(subject, Clients | Producing | Members | Transactions),
             Scope::Transactions | Scope::Everything => true,
         }
     }
