@@ -2,7 +2,7 @@
 
 use super::Zoom;
 use super::group_lines::partitions;
-use super::layout::few;
+use super::layout::{counted, few, offset_range};
 use super::lines::LineContext;
 use crate::base::nodes::{NodeSlot, Nodes, Process};
 use crate::observers::checkers::share::account::{Entry, Fate, ShareAccount};
@@ -15,12 +15,8 @@ use kafka::note::GroupNote;
 use kafka::share::{AcknowledgeType, RecordState, StateCause};
 use std::ops::Range;
 
-fn offsets(first: i64, last: i64) -> String {
-    if first == last { format!("offset {first}") } else { format!("offsets {first} to {last}") }
-}
-
 pub(super) fn records(count: u64) -> String {
-    format!("{count} record{}", if count == 1 { "" } else { "s" })
+    counted(count, "record", "records")
 }
 
 /// Returns the line for a note of a share group, or `None` for any other note.
@@ -43,7 +39,7 @@ pub(super) fn note(note: &GroupNote, context: &LineContext<'_>) -> Option<(Zoom,
         }
         GroupNote::SharePartitionLoaded { partition, start, batches, .. } => {
             let batch = |((first, last), state, count): &((i64, i64), RecordState, i16)| {
-                format!("{} {} with count {count}", offsets(*first, *last), state.name())
+                format!("{} {} with count {count}", offset_range(*first, *last), state.name())
             };
             let stored = std::iter::once(format!("start offset {start}")).chain(batches.iter().map(batch));
             format!("loads {partition}: {}", few(&Vec::from_iter(stored), ", "))
@@ -57,7 +53,7 @@ pub(super) fn note(note: &GroupNote, context: &LineContext<'_>) -> Option<(Zoom,
         GroupNote::ShareRecordsChanged { partition, first, last, state, count, cause, member } => {
             let (member, subject) = (
                 context.member(member.as_deref().unwrap_or_default()),
-                format!("{partition} {}", offsets(*first, *last)),
+                format!("{partition} {}", offset_range(*first, *last)),
             );
             let outcome = match state {
                 RecordState::Archived => format!("ARCHIVED after {count} deliveries"),
@@ -100,7 +96,8 @@ pub(super) fn note(note: &GroupNote, context: &LineContext<'_>) -> Option<(Zoom,
 }
 
 fn session(request: &ShareAcknowledgeRequest) -> String {
-    let batches = request.acknowledgements.values().flatten().map(|batch| offsets(batch.first, batch.last));
+    let batches =
+        request.acknowledgements.values().flatten().map(|batch| offset_range(batch.first, batch.last));
     let acknowledged = Vec::from_iter(batches);
     let epoch = match request.session_epoch {
         OPEN => "opens its session".to_owned(),
@@ -120,7 +117,7 @@ pub(super) fn request(request: &Request) -> Option<String> {
         let batches = if let StateCall::Write(write) = call { &write.batches[..] } else { &[] };
         let batches = batches
             .iter()
-            .map(|it| format!(" {} {}", offsets(it.offsets.start, it.offsets.end - 1), it.state.name()));
+            .map(|it| format!(" {} {}", offset_range(it.offsets.start, it.offsets.end - 1), it.state.name()));
         format!("group {}, partition {}{}", key.group, key.partition.1, few(&Vec::from_iter(batches), ","))
     };
     Some(match request {
@@ -146,7 +143,7 @@ pub(super) fn response(response: &Response, era: &Era) -> Option<String> {
         Response::ShareFetch(it) => {
             let acquired = it.fetched.values().flatten().flat_map(|records| &records.acquired);
             let failed = it.fetched.values().filter_map(|result| result.as_ref().err().copied());
-            let parts = acquired.map(|it| offsets(it.offsets.start, it.offsets.end - 1));
+            let parts = acquired.map(|it| offset_range(it.offsets.start, it.offsets.end - 1));
             (errors(&it.session).into_iter().chain(failed).collect(), parts.collect())
         }
         other => (
@@ -169,7 +166,7 @@ pub(crate) fn fate_of(account: &ShareAccount, range: Range<i64>) -> Option<Strin
     let placed = |it: &Entry| {
         format!(
             "{} {}",
-            offsets(it.offsets.start.max(range.start), it.offsets.end.min(range.end) - 1),
+            offset_range(it.offsets.start.max(range.start), it.offsets.end.min(range.end) - 1),
             entry(it)
         )
     };
