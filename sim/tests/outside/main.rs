@@ -22,7 +22,7 @@ const PATH: &str = "path = \"../..\"";
 
 /// The git commits of Trial's releases (see `docs/promises.md`). The example crate from each commit must still build
 /// with the current Trial.
-const RELEASES: [&str; 3] = ["84ecf9e", "1d314af2", "a7dca66f"];
+const RELEASES: [&str; 4] = ["84ecf9e", "1d314af2", "a7dca66f", "ef072fcf"];
 
 /// How many random simulations are run to check that builds inside and outside the repository compute the same hashes.
 /// The count applies to each combination of Kafka release and `trial explore` profile, such as `elections`.

@@ -5,4 +5,6 @@
     violations: [.violations[] | {property, topic, partition, offset}],
     records: (.records | {acknowledged, kept, lost_count}),
     application: (.application | {acknowledged, processed, lost, repeated})
-})
+}) + (.verdict.service | if . then {
+    service: {exits, expectations, failures: [.failures[] | {kind, expectation, ids, count}]}
+} else {} end)
