@@ -10,6 +10,7 @@
 //! - Scala uses a different order for a transaction with more than four topics or partitions. None of the data captured
 //!   from real Kafka clusters shows that order.
 
+use crate::collections::SharedSort;
 use crate::era::{Era, Release};
 use crate::ids::{Topic, TopicPartition};
 use crate::java_map::{JavaHash, JavaMap, JavaSet};
@@ -64,11 +65,11 @@ impl HashOrder {
                 // recently inserted key comes first.
                 let unused = 32 - chains(keys.len()).ilog2();
                 keys.reverse();
-                keys.sort_by_key(|key| Reverse(swapped(key.java_hash()).rotate_right(4) >> unused));
+                keys.shared_sort_by_key(|key| Reverse(swapped(key.java_hash()).rotate_right(4) >> unused));
             }
             HashOrder::Scala213 => {
                 let chains = chains(keys.len() + 1);
-                keys.sort_by_key(|key| place_in_chains(key.java_hash(), chains));
+                keys.shared_sort_by_key(|key| place_in_chains(key.java_hash(), chains));
             }
             HashOrder::Java => {
                 let mut set = JavaSet::default();
@@ -87,10 +88,10 @@ impl HashOrder {
         match self {
             // Reproduce the iteration order of a mutable Scala 2.12 set: sort the partitions by their slot in its hash
             // table, which has 32 slots and uses open addressing.
-            HashOrder::Scala212 => all.sort_by_key(|of| swapped(of.java_hash()).rotate_right(5) >> 27),
+            HashOrder::Scala212 => all.shared_sort_by_key(|of| swapped(of.java_hash()).rotate_right(5) >> 27),
             HashOrder::Scala213 if is_union => {
                 let chains = (4 * (all.len() + 1) / 3).next_power_of_two().max(8) as u32;
-                all.sort_by_key(|of| place_in_chains(of.java_hash(), chains));
+                all.shared_sort_by_key(|of| place_in_chains(of.java_hash(), chains));
             }
             HashOrder::Scala213 | HashOrder::Java => all = self.keys(all.into_iter()),
         }

@@ -40,6 +40,8 @@ pub mod broker;
 #[doc(hidden)]
 pub mod client;
 #[doc(hidden)]
+pub mod collections;
+#[doc(hidden)]
 pub mod command;
 mod common;
 mod compat;

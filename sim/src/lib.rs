@@ -28,18 +28,6 @@
 )]
 
 // The parts, from the lowest to the highest. A part imports only from those before it.
-mod base;
-
-mod engine;
-
-mod observers;
-
-mod simulation;
-
-mod scenarios;
-
-mod search;
-
 mod tools;
 
 #[cfg(feature = "cli")]

@@ -6,6 +6,7 @@
 
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
+use crate::collections::SharedSort;
 use crate::command::{Delivery, OperatorError, refuse};
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -127,7 +128,8 @@ impl AtCoordinators {
                 self.listed.extend(answer.transactions?);
                 self.left.pop();
                 if self.left.is_empty() {
-                    self.listed.sort_by(|one, other| one.transactional_id.cmp(&other.transactional_id));
+                    self.listed
+                        .shared_sort_by(|one, other| one.transactional_id.cmp(&other.transactional_id));
                     self.printed = Some(Delivery::TransactionsListed(std::mem::take(&mut self.listed)));
                 }
             }

@@ -1,6 +1,7 @@
 //! Turns an AlterConfigs or IncrementalAlterConfigs request into changes of the stored settings, and validates changes
 //! of broker settings (`ConfigAdminManager`). Brokers and the KRaft controller share this code.
 
+use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
 use crate::config::{
     BrokerConfig, ConfigKind, DefaultValue, Definition, Reconfiguration, StoredSettings, ValueType,
@@ -53,7 +54,7 @@ impl ConfigAlteration {
             Request::AlterConfigs(request) => {
                 let set =
                     request.settings.into_iter().map(|(name, value)| (name, ConfigOperation::Set(value)));
-                (Form::AlterConfigs, request.resource, request.validate_only, set.collect())
+                (Form::AlterConfigs, request.resource, request.validate_only, set.collect_map())
             }
             Request::CompleteIncrementalAlterConfigs(request) => {
                 (Form::Incremental, request.resource, request.validate_only, request.operations)
@@ -101,7 +102,7 @@ impl ConfigAlteration {
                 ConfigOperation::Delete => continue,
                 ConfigOperation::Append(added) => {
                     let list = list(name, operation)?;
-                    let mut seen: BTreeSet<&str> = elements(&list).collect();
+                    let mut seen: BTreeSet<&str> = elements(&list).collect_set();
                     let keeps_repeats = era.release.is_in(OLD_LIST_OPERATIONS);
                     let added = operands(added).filter(|element| keeps_repeats || seen.insert(*element));
                     Some(elements(&list).chain(added).collect::<Vec<_>>().join(","))

@@ -9,6 +9,7 @@
 
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
+use crate::collections::Collect;
 use crate::command::{NodeCommand, OperatorError, refuse};
 use crate::config::is_dynamic_with_zookeeper;
 use crate::era::Era;
@@ -91,7 +92,7 @@ impl ControllerRequest {
                 let operation = |(name, value): (String, Option<String>)| {
                     (name, value.map_or(ConfigOperation::Delete, ConfigOperation::Set))
                 };
-                let operations = settings.into_iter().map(operation).collect();
+                let operations = settings.into_iter().map(operation).collect_map();
                 AlterGroupConfigsRequest { group, operations, deletes_others: false, validate_only: false }
                     .into()
             }
@@ -110,10 +111,10 @@ impl ControllerRequest {
             }
             NodeCommand::ReassignPartitions(targets) => {
                 let partitions = targets.into_iter().map(|(partition, target)| (partition, Some(target)));
-                AlterPartitionReassignmentsRequest { partitions: partitions.collect() }.into()
+                AlterPartitionReassignmentsRequest { partitions: partitions.collect_map() }.into()
             }
             NodeCommand::CancelReassignments(partitions) => {
-                let partitions = partitions.into_iter().map(|partition| (partition, None)).collect();
+                let partitions = partitions.into_iter().map(|partition| (partition, None)).collect_map();
                 AlterPartitionReassignmentsRequest { partitions }.into()
             }
             NodeCommand::ListReassignments => ListPartitionReassignmentsRequest {}.into(),

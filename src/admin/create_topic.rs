@@ -21,6 +21,7 @@ use super::tool::{
     only, unexpected, validate_settings,
 };
 use super::topic_name;
+use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::TieredStorage;
 use crate::era::{Era, Release};
@@ -102,7 +103,7 @@ impl CreateTopic {
                             return refuse(KafkaError::InvalidReplicaAssignment, message);
                         }
                         let lists = given.iter().map(|(number, held)| (*number, held.replicas.clone()));
-                        self.assignment = lists.collect();
+                        self.assignment = lists.collect_map();
                         self.check_topic_exists(era)
                     }
                 }
@@ -170,7 +171,7 @@ impl CreateTopic {
                         ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() },
                     )
                 });
-                let data = ZnodeData::Topic(Arc::new(assignment.collect()));
+                let data = ZnodeData::Topic(Arc::new(assignment.collect_map()));
                 Ok(Next::Ask(vec![create(topic_path(self.topic), data)]))
             }
             Stage::Create => match only(outcome) {
@@ -230,12 +231,11 @@ fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> 
     const CONSECUTIVE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 3, 0), true)];
     let refused = |message: &str| refuse(KafkaError::InvalidReplicaAssignment, message);
 
-    let factors: BTreeSet<usize> = assignment.values().map(Vec::len).collect();
+    let factors: BTreeSet<usize> = assignment.values().map(Vec::len).collect_set();
     if factors.len() != 1 {
         return refused("All partitions should have the same number of replicas");
     }
-    let has_duplicate =
-        |replicas: &Vec<BrokerId>| replicas.iter().collect::<BTreeSet<_>>().len() < replicas.len();
+    let has_duplicate = |replicas: &Vec<BrokerId>| replicas.iter().collect_set().len() < replicas.len();
     if assignment.values().any(has_duplicate) {
         let lists = assignment.iter().map(|(partition, replicas)| {
             format!("{partition} -> List({replica_ids})", replica_ids = listed(replicas, ", "))

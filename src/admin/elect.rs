@@ -11,6 +11,7 @@
 use super::tool::{
     Next, Step, assignment, children_of, create, data_of, failed, listed, names, only, shown, unexpected,
 };
+use crate::collections::Collect;
 use crate::command::refuse;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
@@ -39,7 +40,7 @@ enum Stage {
 
 impl ElectPreferredLeaders {
     pub fn new(partitions: Vec<TopicPartition>) -> ElectPreferredLeaders {
-        ElectPreferredLeaders { partitions: partitions.into_iter().collect(), stage: Stage::Begin }
+        ElectPreferredLeaders { partitions: partitions.into_iter().collect_set(), stage: Stage::Begin }
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -116,7 +117,7 @@ impl ElectPreferredLeaders {
     }
 
     fn read_topics(&mut self) -> Next {
-        let topics: BTreeSet<Topic> = self.partitions.iter().map(|partition| partition.topic).collect();
+        let topics: BTreeSet<Topic> = self.partitions.iter().map(|partition| partition.topic).collect_set();
         let reads = topics.iter().map(|topic| data_of(topic_path(*topic))).collect();
         self.stage = Stage::Existing(topics.into_iter().collect());
         Next::Ask(reads)

@@ -36,6 +36,7 @@ pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Obstacle, ToolTarget};
+use crate::collections::Collect;
 use crate::command::{Delivery, NodeCommand, OperatorError};
 use crate::common::acl::Acl;
 use crate::common::entity::EntityChanges;
@@ -199,7 +200,7 @@ impl Tool {
             NodeCommand::CreateAcls(acls) => Tool::of_acls(&acls, true),
             NodeCommand::DeleteAcls(acls) => Tool::of_acls(&acls, false),
             NodeCommand::AlterUserQuotas(QuotaAlteration { entity, settings }) => Tool::ChangeEntities(
-                ChangeEntities::new([(entity.name(), settings.into_iter().collect())].into()),
+                ChangeEntities::new([(entity.name(), settings.into_iter().collect_map())].into()),
             ),
             NodeCommand::DeleteZnode(path) => Tool::DeleteZnode { path, asked: false },
             other => unreachable!("the operator received a command that it does not support: {other:?}"),

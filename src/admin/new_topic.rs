@@ -1,5 +1,6 @@
 //! The checks that both kinds of controller apply to the topics and partitions that a real client wants to create.
 
+use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::BrokerConfig;
 use crate::era::{Era, Release};
@@ -89,7 +90,7 @@ pub(crate) fn placement(
     let assigned = |(number, replicas): (&i32, &Vec<BrokerId>)| {
         (*number, ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() })
     };
-    Ok(Placement::Assigned(assignment.iter().map(assigned).collect()))
+    Ok(Placement::Assigned(assignment.iter().map(assigned).collect_map()))
 }
 
 /// Returns the CreateTopics result for a topic with this replica placement. The result has no topic id and no list of

@@ -5,6 +5,7 @@
 //! 3. The other replicas follow after a shift, which grows by one each time the partitions wrap around the ring.
 //! 4. With racks, a broker is skipped if its rack already has a replica and another rack has none.
 
+use crate::collections::{Collect, SharedSort};
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
@@ -100,7 +101,7 @@ pub fn assign_replicas(
     }
 
     let ring = if with_rack == 0 { brokers.to_vec() } else { alternating_racks(brokers) };
-    let racks: BTreeSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect();
+    let racks: BTreeSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect_set();
     // If no broker has a rack, treat all brokers as one rack, so that the rack check never skips a broker.
     let rack_count = racks.len().max(1);
     let entered = start.next(ring.len());
@@ -149,7 +150,7 @@ fn alternating_racks(brokers: &[BrokerMetadata]) -> Vec<BrokerMetadata> {
     for broker in brokers {
         by_rack.entry(&broker.rack).or_default().push(broker);
     }
-    by_rack.values_mut().for_each(|members| members.sort_by_key(|broker| broker.id));
+    by_rack.values_mut().for_each(|members| members.shared_sort_by_key(|broker| broker.id));
     let longest = by_rack.values().map(Vec::len).max().unwrap_or(0);
     let rounds =
         (0..longest).flat_map(|round| by_rack.values().filter_map(move |members| members.get(round)));

@@ -13,6 +13,7 @@ use super::tool::{
     Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,
     only, shown, unexpected,
 };
+use crate::collections::Collect;
 use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::zookeeper::ZkError;
@@ -51,7 +52,8 @@ impl ReassignPartitions {
         match &mut self.stage {
             Stage::Begin => {
                 self.validate(asks_for_brokers, era)?;
-                let topics: BTreeSet<Topic> = self.targets.keys().map(|partition| partition.topic).collect();
+                let topics: BTreeSet<Topic> =
+                    self.targets.keys().map(|partition| partition.topic).collect_set();
                 let reads = topics.iter().map(|topic| data_of(topic_path(*topic))).collect();
                 self.stage = Stage::Topics(topics.into_iter().collect());
                 Ok(Next::Ask(reads))
@@ -79,7 +81,7 @@ impl ReassignPartitions {
             }
             Stage::Brokers => {
                 let alive = broker_ids(names(only(outcome)));
-                let wanted: BTreeSet<BrokerId> = self.targets.values().flatten().copied().collect();
+                let wanted: BTreeSet<BrokerId> = self.targets.values().flatten().copied().collect_set();
                 let unknown: Vec<BrokerId> = wanted.into_iter().filter(|id| !alive.contains(id)).collect();
                 if !unknown.is_empty() {
                     let message = "The proposed assignment contains non-existent brokerIDs";
@@ -158,5 +160,5 @@ impl ReassignPartitions {
 /// Returns the brokers that appear more than once in a replica list.
 fn duplicates(replicas: &[BrokerId]) -> BTreeSet<BrokerId> {
     let mut seen = BTreeSet::new();
-    replicas.iter().copied().filter(|id| !seen.insert(*id)).collect()
+    replicas.iter().copied().filter(|id| !seen.insert(*id)).collect_set()
 }

@@ -1,5 +1,6 @@
 //! Helpers that the ZooKeeper tools share: step-by-step ZooKeeper operations, and Kafka's error messages.
 
+use crate::collections::SharedSort;
 use crate::command::OperatorError;
 use crate::config::{BrokerConfig, InvalidTopicConfig};
 use crate::era::{Era, Release};
@@ -88,7 +89,7 @@ pub(super) fn names(result: Result<OpResult, ZkError>) -> Vec<String> {
 /// Parses znode names as broker ids, and sorts them.
 pub(super) fn broker_ids(names: Vec<String>) -> Vec<BrokerId> {
     let mut ids: Vec<BrokerId> = names.iter().filter_map(|name| name.parse().ok().map(BrokerId)).collect();
-    ids.sort();
+    ids.shared_sort();
     ids
 }
 

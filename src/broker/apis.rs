@@ -12,6 +12,7 @@
 use super::Broker;
 use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
+use crate::collections::Collect;
 use crate::coordinator::Requester;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::NodeId;
@@ -83,7 +84,7 @@ impl Broker {
         ApiVersionsResponse {
             supported_features: supported
                 .map(|it| (it.name, it.min_supported_version..=it.max_supported_version))
-                .collect(),
+                .collect_map(),
             finalized_features: image.features.clone(),
             finalized_features_epoch: Some(replayed),
         }

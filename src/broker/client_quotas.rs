@@ -14,6 +14,7 @@
 
 use super::Broker;
 use super::apis::RequestContext;
+use crate::collections::Collect;
 use crate::common::client_quota::{ClientQuota, Limits};
 use crate::common::entity::{CLIENT_ID, QuotaEntity, USER};
 use crate::common::sasl::ANONYMOUS;
@@ -295,7 +296,8 @@ impl super::DataPlane {
         let limits =
             |settings: &Settings| Limits::read(settings.iter().map(|(k, v)| (&**k, &**v)), self.era.release);
         let entities = self.stored.quotas().map(|(name, _, settings)| (name.clone(), limits(settings)));
-        let entities: BTreeMap<_, _> = entities.filter(|(_, limits)| *limits != Limits::default()).collect();
+        let entities: BTreeMap<_, _> =
+            entities.filter(|(_, limits)| *limits != Limits::default()).collect_map();
         let quotas = &mut self.replicas.client_quotas;
         if quotas.is_some() || !entities.is_empty() {
             quotas.get_or_insert_with(|| ClientQuotas::new(&self.config, &self.era)).reconfigure(entities);

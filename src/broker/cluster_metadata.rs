@@ -12,6 +12,7 @@ use super::apis::RequestContext;
 use super::control::ControlPlane;
 use super::groups::InternalTopic;
 use crate::admin::topic_name;
+use crate::collections::{Collect, SharedSort};
 use crate::command::Placement;
 use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
 use crate::era::{Era, Release};
@@ -153,7 +154,7 @@ impl Broker {
         let all = metadata.topics.iter();
         all.flat_map(|topic| topic.partitions.iter().flatten().map(|state| (topic.topic, state)))
             .filter_map(|(topic, state)| of_partition(topic, state))
-            .collect()
+            .collect_map()
     }
 
     /// Returns the response to a DescribeCluster request.
@@ -178,7 +179,7 @@ impl Broker {
                 rack: broker.rack.clone(),
                 is_fenced: true,
             }));
-            brokers.sort_by_key(|broker| broker.id);
+            brokers.shared_sort_by_key(|broker| broker.id);
         }
         DescribeClusterResponse {
             cluster_id: CLUSTER_ID,
@@ -229,13 +230,13 @@ pub(super) fn describe_topic_partitions(
         return DescribeTopicPartitionsResponse { error, ..response };
     }
     let ids: BTreeMap<&str, TopicId> =
-        image.topic_ids.iter().map(|(topic, id)| (topic.name(), *id)).collect();
+        image.topic_ids.iter().map(|(topic, id)| (topic.name(), *id)).collect_map();
     if topics.is_empty() {
         topics = ids
             .keys()
             .filter(|name| access.is_none_or(|access| access.may_describe(name)))
             .map(|name| (*name).to_owned())
-            .collect();
+            .collect_set();
     }
     let (first_topic, first_partition) = cursor.unwrap_or_default();
     let mut denied = Vec::new();

@@ -21,6 +21,7 @@ use crate::broker::apis::RequestContext;
 use crate::broker::coordinator_log::AppendedBatches;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::Owner;
+use crate::collections::Collect;
 use crate::command::Placement;
 use crate::config::StoredSettings;
 use crate::era::Release;
@@ -281,7 +282,7 @@ impl DataPlane {
         let replication_factor = self.era.rules.offsets_topic.replication_factor(alive, wanted)?;
         let placement = Placement::Counted { partitions, replication_factor };
         let settings = settings.into_iter().map(|(name, value)| (name.to_owned(), value));
-        Some((topic, placement, settings.collect()))
+        Some((topic, placement, settings.collect_map()))
     }
 
     /// Returns the topic config entry that sets an internal topic's segment size to `bytes`.

@@ -10,6 +10,7 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
+use crate::collections::Collect;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
@@ -101,7 +102,7 @@ impl DataPlane {
         let unknown = topics.filter(|topic| self.replicas.metadata.partitions_of(*topic).is_none());
         CompleteDescribeProducersResponse {
             partitions: partitions.collect(),
-            unknown_topics: unknown.collect(),
+            unknown_topics: unknown.collect_set(),
         }
     }
 

@@ -4,6 +4,7 @@
 //!
 //! Internal: not covered by the compatibility promise.
 
+use crate::collections::Collect;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub struct QuotaEntity(pub BTreeMap<Arc<str>, Option<Arc<str>>>);
 impl QuotaEntity {
     /// Creates the entity with these types and names.
     pub fn of<'a>(parts: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> QuotaEntity {
-        QuotaEntity(parts.into_iter().map(|(kind, name)| (kind.into(), name.map(Arc::from))).collect())
+        QuotaEntity(parts.into_iter().map(|(kind, name)| (kind.into(), name.map(Arc::from))).collect_map())
     }
 
     /// Returns whether Kafka has entities of this type.

@@ -9,6 +9,7 @@
 
 mod entities;
 
+use crate::collections::Collect;
 use crate::command::{OperatorError, Placement};
 use crate::error::ErrorCode;
 use crate::ids::BrokerEpoch;
@@ -91,7 +92,7 @@ impl Request {
                 let operation =
                     |value: Option<String>| value.map_or(ConfigOperation::Delete, ConfigOperation::Set);
                 let operations = request.settings.into_iter().map(|(name, value)| (name, operation(value)));
-                CompleteIncrementalAlterConfigsRequest::new(request.resource, operations.collect(), false)
+                CompleteIncrementalAlterConfigsRequest::new(request.resource, operations.collect_map(), false)
                     .into()
             }
             Request::ElectLeaders(request) => {
@@ -118,7 +119,8 @@ fn new_topic(request: CreateTopicsRequest) -> NewTopic {
         }
         Placement::Assigned(all) if all.is_empty() => NewTopic::new(0, 0),
         Placement::Assigned(all) => {
-            let assignment = all.into_iter().map(|(number, assigned)| (number, assigned.replicas)).collect();
+            let assignment =
+                all.into_iter().map(|(number, assigned)| (number, assigned.replicas)).collect_map();
             NewTopic { assignment, ..NewTopic::new(-1, -1) }
         }
     };

@@ -8,6 +8,7 @@ use super::{
     CleanerConfig, ConfigError, ConfigKind, LogDirsConfig, QuorumTimeouts, QuotaConfig, ThreadConfig,
     TopicConfig, TransactionConfig,
 };
+use crate::collections::Collect;
 use crate::era::Era;
 use crate::ids::BrokerId;
 use crate::time::Micros;
@@ -240,7 +241,7 @@ settings! {
         security: super::SecurityConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),
-        given: Arc::new(values.all_given().iter().cloned().collect()),
+        given: Arc::new(values.all_given().iter().cloned().collect_map()),
     }
 }
 

@@ -13,6 +13,7 @@
 //! Left out: importance, documentation, and validators that exist only as code or that list protocol versions.
 
 use super::ConfigKind;
+use crate::collections::SharedSort;
 use crate::era::{Release, ReleaseRange};
 use crate::messages::describe_configs::ConfigType;
 use std::collections::BTreeSet;
@@ -275,7 +276,7 @@ impl Definition {
         let checksum = |name: &str| crc32c::crc32c(name.as_bytes());
         let all = BY_CHECKSUM[kind as usize].get_or_init(|| {
             let mut all: Vec<_> = Self::all(kind).iter().map(|one| (checksum(one.name), one)).collect();
-            all.sort_by_key(|(checksum, _)| *checksum);
+            all.shared_sort_by_key(|(checksum, _)| *checksum);
             all
         });
         let wanted = checksum(name);

@@ -6,6 +6,7 @@ use super::{
     BrokerConfig, ConfigError, ConfigKind, ConfigProblem, Definition, StoredSettings, ThrottledReplicas,
     TopicConfig, parse_boolean, parse_number,
 };
+use crate::collections::SharedSort;
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
@@ -74,7 +75,9 @@ impl TopicConfig {
             let definition = Definition::find(ConfigKind::Topic, name).filter(exists);
             known.push((definition.ok_or_else(|| unknown(name, era))?, value));
         }
-        known.sort_by_key(|(it, _)| ORDER.iter().position(|name| *name == it.name).unwrap_or(ORDER.len()));
+        known.shared_sort_by_key(|(it, _)| {
+            ORDER.iter().position(|name| *name == it.name).unwrap_or(ORDER.len())
+        });
         if let Some(message) = known.into_iter().find_map(|(it, value)| objection(it, era.release, value)) {
             return Err(InvalidTopicConfig::Value(message));
         }

@@ -19,6 +19,7 @@ use super::back_off::Attempts;
 use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, RebalanceEvent};
 use super::subscription_state::{AssignedPartition, FetchState, Position};
+use crate::collections::Collect;
 use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
 use crate::config::ConsumerConfig;
 use crate::era::Era;
@@ -504,6 +505,6 @@ impl Consumer {
         let racks = |topic, partition| self.client.metadata.racks_of(TopicPartition { topic, partition });
         known
             .map(|(topic, count)| (topic, (0..count).map(|partition| racks(topic, partition)).collect()))
-            .collect()
+            .collect_map()
     }
 }

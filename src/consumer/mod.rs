@@ -42,6 +42,7 @@ pub mod work;
 use crate::client::{
     Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient, Obstacle,
 };
+use crate::collections::Collect;
 use crate::command::{Delivery, NodeCommand, StartAt};
 pub use crate::common::rebalance_event;
 use crate::config::ConsumerConfig;
@@ -57,7 +58,6 @@ use crate::time::{Micros, Time};
 use application::{ApplicationBehaviour, ApplicationOptions};
 use member::Member;
 pub use record_offsets::record_ranges;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 
@@ -198,7 +198,7 @@ impl Consumer {
         let assigned = self.subscriptions.partitions.iter().map(|assigned| assigned.partition.topic);
         let unknown =
             subscribed.chain(assigned).filter(|topic| self.client.metadata.partition_count(*topic).is_none());
-        all.extend(unknown.map(Awaited::Metadata).collect::<BTreeSet<_>>());
+        all.extend(unknown.map(Awaited::Metadata).collect_set());
         let reads = |assigned: &&AssignedPartition| assigned.state != FetchState::Stopped;
         let wanted = self.subscriptions.partitions.iter().filter(reads).map(|assigned| assigned.partition);
         all.extend(wanted.filter_map(|partition| self.client.awaits(partition)));

@@ -14,6 +14,7 @@ use super::partition_state_machine::PartitionState;
 use super::reassignment::ReassignmentStep;
 use super::{KafkaController, PartitionStep, PendingResponse, Step};
 use crate::admin::tool::listed;
+use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
@@ -25,7 +26,7 @@ use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
 use crate::messages::{Request, Response};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The next step in handling an admin request.
 #[derive(Clone, Debug)]
@@ -172,7 +173,7 @@ impl KafkaController {
         let buffer = |replicas: &[BrokerId]| format!("ArrayBuffer({})", listed(replicas, ", "));
         if target.is_empty() {
             return invalid("Empty replica list specified in partition reassignment.".to_owned());
-        } else if target.iter().collect::<BTreeSet<_>>().len() < target.len() {
+        } else if target.iter().collect_set().len() < target.len() {
             return invalid(format!(
                 "Duplicate replica ids in partition reassignment replica list: {}",
                 buffer(target)

@@ -25,6 +25,7 @@ use super::{
     DeletionStep, Event, KafkaController, MetadataScope, PartitionStep, ReassignmentStep, ReplicaStep, Step,
     failover,
 };
+use crate::collections::Collect;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
@@ -104,7 +105,7 @@ impl KafkaController {
 
     fn brokers_read(&mut self, registered: BTreeMap<BrokerId, LiveBroker>, w: &mut Work<'_, '_>) {
         let epochs = |brokers: &BTreeMap<BrokerId, LiveBroker>| -> BTreeMap<BrokerId, BrokerEpoch> {
-            brokers.iter().map(|(broker, live)| (*broker, live.epoch)).collect()
+            brokers.iter().map(|(broker, live)| (*broker, live.epoch)).collect_map()
         };
         let changes =
             self.era.rules.broker_bounce.compare(&epochs(&self.context.brokers), &epochs(&registered));
@@ -121,7 +122,7 @@ impl KafkaController {
             self.channels.add(*broker, registered[broker].node);
         }
         let these = |brokers: &[BrokerId]| {
-            brokers.iter().map(|broker| (*broker, registered[broker].clone())).collect()
+            brokers.iter().map(|broker| (*broker, registered[broker].clone())).collect_map()
         };
         let mut steps = Vec::new();
         if !started.is_empty() {
@@ -183,7 +184,7 @@ impl KafkaController {
             .into_iter()
             .map(|replica| replica.partition.topic)
             .filter(|topic| self.context.is_queued_for_deletion(*topic))
-            .collect();
+            .collect_set();
         if !topics.is_empty() {
             steps.push(Step::Deletion(DeletionStep::ResumeFor(topics.into_iter().collect())));
         }

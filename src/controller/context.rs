@@ -5,6 +5,7 @@
 
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
+use crate::collections::Collect;
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
@@ -164,7 +165,7 @@ impl ControllerContext {
             .iter()
             .filter(|(partition, _)| partition.topic == changed.topic)
             .map(|(partition, assignment)| (partition.partition, assignment.clone()))
-            .collect();
+            .collect_map();
         assignments.insert(changed.partition, to.clone());
         assignments
     }

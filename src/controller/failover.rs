@@ -21,6 +21,7 @@ use super::{
     DeletionStep, KafkaController, MetadataScope, PartitionStep, PreferredStep, ReassignmentStep,
     ReplicaStep, Step,
 };
+use crate::collections::{Collect, SharedSort};
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::{ControllerNote, Note};
@@ -105,7 +106,7 @@ impl KafkaController {
             FailoverStep::TopicsListed => {
                 let topics: Vec<Topic> =
                     calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect();
-                self.context.topics = topics.iter().copied().collect();
+                self.context.topics = topics.iter().copied().collect_set();
                 let reads = topics.iter().map(|topic| calls::get(topic_path(*topic), true)).collect();
                 self.submit(reads, then(FailoverStep::TopicsRead(topics)), w);
             }
@@ -215,7 +216,7 @@ impl KafkaController {
 pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>, Vec<Op>) {
     let mut ids: Vec<BrokerId> =
         calls::children(listed).iter().filter_map(|name| name.parse().ok()).map(BrokerId).collect();
-    ids.sort();
+    ids.shared_sort();
     let reads = ids.iter().map(|broker| calls::get(broker_path(*broker), false)).collect();
     (ids, reads)
 }
@@ -228,5 +229,5 @@ pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> BTreeMap<Brok
         }
         _ => None,
     };
-    ids.iter().zip(outcome).filter_map(live).collect()
+    ids.iter().zip(outcome).filter_map(live).collect_map()
 }

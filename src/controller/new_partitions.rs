@@ -10,6 +10,7 @@
 use super::calls::Work;
 use super::partition_state_machine::{LeaderAndIsrUpdate, PartitionState, PartitionStep};
 use super::{KafkaController, Step};
+use crate::collections::Collect;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, Path};
 use crate::note::controller::LeadershipReason;
@@ -66,7 +67,7 @@ impl KafkaController {
         let partitions = decisions.iter().map(|decision| decision.partition);
         let ops: Vec<Op> = match which {
             StateZnodes::OfTopics => {
-                let topics: BTreeSet<Topic> = partitions.map(|partition| partition.topic).collect();
+                let topics: BTreeSet<Topic> = partitions.map(|partition| partition.topic).collect_set();
                 topics
                     .into_iter()
                     .map(|topic| create(znode::partitions_path(topic), ZnodeData::Empty))

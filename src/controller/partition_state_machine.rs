@@ -24,6 +24,7 @@ use super::context::Leadership;
 use super::election::{Elected, ElectionInput, Strategy};
 use super::new_partitions::StateZnodes;
 use super::{KafkaController, Step};
+use crate::collections::Collect;
 pub use crate::common::PartitionState;
 use crate::ids::{BrokerId, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -99,7 +100,7 @@ impl KafkaController {
             }
             PartitionStep::SettingsRead(held, strategy, topics) => {
                 let settings = topics.into_iter().zip(&outcome);
-                let unclean = settings.map(|(topic, read)| (topic, self.allows_unclean(read))).collect();
+                let unclean = settings.map(|(topic, read)| (topic, self.allows_unclean(read))).collect_map();
                 self.hold_elections(held, strategy, &unclean, w);
             }
             PartitionStep::Written(decisions, strategy) => {

@@ -20,6 +20,7 @@ use super::context::PartitionAndReplica;
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
+use crate::collections::Collect;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
@@ -116,7 +117,8 @@ impl KafkaController {
     /// Loads the pending topic deletions on a new controller (`fetchTopicDeletionsInProgress`). Returns the topics that
     /// cannot be deleted because deletion is disabled.
     pub(super) fn load_deletions(&mut self, listed: &Result<OpResult, ZkError>) -> Vec<Topic> {
-        let topics: BTreeSet<Topic> = calls::children(listed).iter().map(|name| Topic::new(name)).collect();
+        let topics: BTreeSet<Topic> =
+            calls::children(listed).iter().map(|name| Topic::new(name)).collect_set();
         let down = |replica: &PartitionAndReplica| {
             !self.context.is_online(replica.replica, replica.partition)
                 || self.context.being_reassigned.contains_key(&replica.partition)
@@ -126,7 +128,7 @@ impl KafkaController {
         if !self.settings.delete_topic_enable {
             return topics.into_iter().collect();
         }
-        self.context.deletion_ineligible = held_up.filter(|topic| topics.contains(topic)).collect();
+        self.context.deletion_ineligible = held_up.filter(|topic| topics.contains(topic)).collect_set();
         self.context.topics_to_delete = topics;
         Vec::new()
     }

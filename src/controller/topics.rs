@@ -14,6 +14,7 @@ use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, PartitionStep, ReplicaStep, Step};
+use crate::collections::Collect;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::zookeeper::Op;
 use crate::zookeeper::session::Outcome;
@@ -42,7 +43,7 @@ impl KafkaController {
             TopicStep::Load => self.submit(vec![calls::list(TOPICS)], Step::Topics(TopicStep::Listed), w),
             TopicStep::Listed => {
                 let topics: BTreeSet<Topic> =
-                    calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect();
+                    calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect_set();
                 let new: Vec<Topic> = topics.difference(&self.context.topics).copied().collect();
                 let gone: Vec<Topic> = self.context.topics.difference(&topics).copied().collect();
                 for topic in gone {

@@ -15,6 +15,7 @@ use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CLIENT_HOST, Group, GroupState, Member};
 use super::records::Key;
 use super::shards::Kind;
+use crate::collections::Collect;
 use crate::consumer::protocol::PROTOCOL_TYPE;
 use crate::coordinator::LoadState;
 use crate::era::Release;
@@ -96,7 +97,7 @@ impl GroupCoordinator {
         let ignores_case = self.era.release.look_up(FILTER_IGNORES_CASE) == Some(&true);
         let normalized =
             |state: &str| if ignores_case { state.to_ascii_lowercase() } else { state.to_owned() };
-        let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect();
+        let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect_set();
         let groups = self.groups.names().filter_map(|name| {
             let (protocol_type, state, group_type) = match self.shards.committed.get(name) {
                 Some(Kind::Consumer(group)) => (PROTOCOL_TYPE.into(), group.state().name(), CONSUMER),
@@ -184,7 +185,7 @@ impl GroupCoordinator {
             request.partitions.iter().map(|partition| (*partition, error(*partition))).collect();
         let accepted =
             partitions.iter().filter(|(_, error)| error.is_none()).map(|(partition, _)| *partition);
-        let accepted: BTreeSet<TopicPartition> = accepted.collect();
+        let accepted: BTreeSet<TopicPartition> = accepted.collect_set();
         let stored: Vec<TopicPartition> =
             accepted.intersection(&group.partitions_with_offsets()).copied().collect();
         let response = OffsetDeleteResponse { error: None, partitions }.into();
@@ -248,6 +249,6 @@ impl Group {
     /// Returns the partitions for which the group has a committed or a pending offset.
     pub(super) fn partitions_with_offsets(&self) -> BTreeSet<TopicPartition> {
         let in_transactions = self.pending_txn_offsets.values().flat_map(|pending| pending.keys());
-        self.offsets.keys().chain(self.pending_commits.keys()).chain(in_transactions).copied().collect()
+        self.offsets.keys().chain(self.pending_commits.keys()).chain(in_transactions).copied().collect_set()
     }
 }

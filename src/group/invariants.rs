@@ -8,6 +8,7 @@ use super::metadata::{Group, GroupState};
 use super::records::GroupMetadataValue;
 use super::shard_loading::changes_in;
 use super::shards::{Change, Kind, Logged};
+use crate::collections::Collect;
 use crate::ids::{Offset, TopicPartition};
 use crate::invariant::{Checked, require, require_equal};
 use crate::log::batch::RecordBatch;
@@ -77,7 +78,7 @@ impl GroupCoordinator {
             group.offsets.iter().map(|(of, record)| ((group.name.clone(), *of), record.committed.offset))
         });
         require_equal!(
-            Vec::from_iter(BTreeMap::from_iter(kept)),
+            Vec::from_iter(kept.into_iter().collect_map()),
             committed(&replayed.offsets),
             "the list of offsets"
         );
@@ -85,7 +86,7 @@ impl GroupCoordinator {
             groups().flat_map(|group| &group.pending_txn_offsets).filter(|(_, offsets)| !offsets.is_empty());
         let pending = replayed.pending.iter().filter(|(_, offsets)| !offsets.is_empty());
         let (kept, pending): (BTreeSet<_>, BTreeSet<_>) =
-            (kept.map(|it| it.0).collect(), pending.map(|it| it.0).collect());
+            (kept.map(|it| it.0).collect_set(), pending.map(|it| it.0).collect_set());
         require_equal!(kept, pending, "the list of producers with pending offsets");
 
         for name in replayed.groups.names() {

@@ -30,6 +30,7 @@ use super::metadata::{CommittedRecord, Group};
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::shard_loading::Uncommitted;
 use super::{Name, partition_for};
+use crate::collections::Collect;
 use crate::coordinator::{Load, LoadState, LoadSummary, NEXT_STEP};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
@@ -119,7 +120,7 @@ impl Loaded {
         let of_record = |(name, value): (&Name, &GroupMetadataValue)| {
             (name.clone(), Group::from_record(name.clone(), value.clone(), era, now))
         };
-        let mut groups: BTreeMap<Name, Group> = self.groups.iter().map(of_record).collect();
+        let mut groups: BTreeMap<Name, Group> = self.groups.iter().map(of_record).collect_map();
         let pending = self.pending.iter().map(|(producer_id, offsets)| (Some(*producer_id), offsets));
         for (producer_id, offsets) in pending.chain([(None, &self.offsets)]) {
             for ((name, partition), record) in offsets {
@@ -259,7 +260,7 @@ impl GroupCoordinator {
         }
         // Stop loading the partition if the log says that a group was deleted (a tombstone, and no offsets) but the
         // coordinator still has that group in its cache. Kafka throws an exception in this case.
-        let with_offsets: BTreeSet<&Name> = loaded.offsets.keys().map(|(group, _)| group).collect();
+        let with_offsets: BTreeSet<&Name> = loaded.offsets.keys().map(|(group, _)| group).collect_set();
         let is_wrong = |name: &Name| self.groups.contains(name) && !with_offsets.contains(name);
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
     }

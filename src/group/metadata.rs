@@ -4,6 +4,7 @@
 use super::Name;
 use super::coordinator::Requester;
 use super::records::{GroupMetadataValue, MemberMetadataValue, OffsetAndMetadata};
+use crate::collections::Collect;
 use crate::consumer::protocol;
 use crate::era::{Era, Release};
 use crate::hash_order::HashOrder;
@@ -442,7 +443,7 @@ impl Group {
 
     /// Returns the current assignment of each member.
     pub fn assignments(&self) -> BTreeMap<Name, Bytes> {
-        self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect()
+        self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect_map()
     }
 
     /// Updates the group after an offset commit was written to `__consumer_offsets` (`onOffsetCommitAppend`,

@@ -6,6 +6,7 @@ use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::Key;
 use super::shards::{Change, Kind};
+use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::Response;
@@ -25,7 +26,7 @@ impl GroupCoordinator {
         if let Some(consumer) = self.consumer_group(name) {
             let known =
                 consumer.subscribed_topics().into_iter().filter_map(|name| self.shards.topics.get(name));
-            group.subscribed = Some(known.map(|info| info.topic).collect());
+            group.subscribed = Some(known.map(|info| info.topic).collect_set());
         }
         // Only the order of these commits matters, which is after all others.
         let changes = self.shards.runtime.uncommitted(self.partition_of(name));

@@ -14,6 +14,7 @@ use super::Name;
 use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::rebalance::Reason;
+use crate::collections::Collect;
 use crate::error::KafkaError;
 use crate::ids::Offset;
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
@@ -92,7 +93,7 @@ impl Group {
         }
         self.member_mut(&id).expect("the membership was checked above").syncs = Some(requester);
         if self.is_leader(&id) {
-            let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect();
+            let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect_map();
             for member in &self.members {
                 assignments.entry(member.id.clone()).or_default();
             }

@@ -3,6 +3,7 @@
 
 use super::Name;
 use super::metadata::Group;
+use crate::collections::Collect;
 use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -90,7 +91,7 @@ impl GroupTable {
     pub fn due(&self, now: Time) -> BTreeSet<Name> {
         let is_due = |(deadline, _): &(Time, Name)| *deadline <= now;
         let indexed = self.deadlines.iter().cloned().take_while(is_due);
-        indexed.chain(self.unindexed_deadline().filter(is_due)).map(|(_, name)| name).collect()
+        indexed.chain(self.unindexed_deadline().filter(is_due)).map(|(_, name)| name).collect_set()
     }
 
     /// Returns the argument for a later call of [`GroupTable::changed_since`].
@@ -102,7 +103,7 @@ impl GroupTable {
     /// Returns `None` if the table no longer knows them.
     pub fn changed_since(&self, version: u64) -> Option<BTreeSet<&Name>> {
         let count = usize::try_from(self.version.checked_sub(version)?).ok()?;
-        Some(self.recent.range(self.recent.len().checked_sub(count)?..).chain(&self.unindexed).collect())
+        Some(self.recent.range(self.recent.len().checked_sub(count)?..).chain(&self.unindexed).collect_set())
     }
 
     fn record_change(&mut self, name: Name) {

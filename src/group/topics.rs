@@ -3,6 +3,7 @@
 //! Internal: not covered by the compatibility promise.
 
 use super::Name;
+use crate::collections::{Collect, SharedSort};
 use crate::ids::{Topic, TopicId, TopicPartition};
 use std::collections::BTreeMap;
 
@@ -40,8 +41,8 @@ impl Topics {
             self.created_at = offset;
         }
         self.changed_at = offset;
-        self.names = all.iter().map(|info| (info.id, info.topic)).collect();
-        self.by_name = all.into_iter().map(|info| (info.topic.name(), info)).collect();
+        self.names = all.iter().map(|info| (info.id, info.topic)).collect_map();
+        self.by_name = all.into_iter().map(|info| (info.topic.name(), info)).collect_map();
     }
 
     /// Returns the topic with this name.
@@ -65,7 +66,7 @@ impl Topics {
             Some(TopicPartition { topic: self.with_id(*id)?, partition: *number })
         };
         let mut all: Vec<TopicPartition> = partitions.into_iter().filter_map(named).collect();
-        all.sort();
+        all.shared_sort();
         all
     }
 }

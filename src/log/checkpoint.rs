@@ -15,6 +15,7 @@
 //!
 //! Left out: Kafka writes the offsets in hash map order, whereas Trial sorts them.
 
+use crate::collections::{Collect, SharedSort};
 use crate::disk::{Disk, DiskError};
 use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
 use crate::log::leader_epochs::EpochEntry;
@@ -54,7 +55,7 @@ pub fn read_offsets(
         }
         _ => None,
     });
-    Ok(entries.ok_or(CheckpointError::Malformed)?.into_iter().collect())
+    Ok(entries.ok_or(CheckpointError::Malformed)?.into_iter().collect_map())
 }
 
 /// Reads a `leader-epoch-checkpoint`, in the order of its lines.
@@ -135,7 +136,7 @@ pub fn write_offsets(
 fn text_of(offsets: &mut [(TopicPartition, Offset)]) -> String {
     // Sort the partitions only if necessary: callers nearly always pass them in sorted order.
     if !offsets.is_sorted_by_key(|(partition, _)| *partition) {
-        offsets.sort_by_key(|(partition, _)| *partition);
+        offsets.shared_sort_by_key(|(partition, _)| *partition);
     }
     let mut text = String::with_capacity(TYPICAL_LINE_LENGTH * (offsets.len() + 1));
     let _ = writeln!(text, "0\n{}", offsets.len());

@@ -36,6 +36,7 @@ use super::log_rules::LifecycleRules;
 use super::meta_properties;
 use super::partition_log::{LogError, LogRules, PartitionLog};
 use super::recovery::{Known, Recovery};
+use crate::collections::SharedSort;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError};
 use crate::era::{Era, Release};
@@ -286,7 +287,7 @@ impl LogManager {
                 None => logs.push((partition, log, recovery)),
             }
         }
-        logs.sort_by_key(|(partition, ..)| *partition);
+        logs.shared_sort_by_key(|(partition, ..)| *partition);
         Ok(logs)
     }
 

@@ -8,6 +8,7 @@
 //!    watermark.
 
 use super::producer_state::ProducerEntry;
+use crate::collections::Collect;
 use crate::ids::Offset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +43,7 @@ impl OpenTransactions {
     /// Collects the open transactions from the state of the producers.
     pub fn of(producers: &BTreeMap<i64, ProducerEntry>) -> OpenTransactions {
         let open = producers.iter().filter_map(|(id, entry)| Some((entry.transaction?, *id)));
-        let open: BTreeMap<Offset, i64> = open.collect();
+        let open: BTreeMap<Offset, i64> = open.collect_map();
         let some = !open.is_empty();
         OpenTransactions(some.then(|| Arc::new(Transactions { open, ended: Vec::new() })))
     }

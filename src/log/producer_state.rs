@@ -32,6 +32,7 @@ use super::open_transactions::{Ended, OpenTransactions};
 use super::partition_log::{LogError, LogRules};
 use super::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use super::segment;
+use crate::collections::Collect;
 use crate::disk::{Disk, DiskError, Extent};
 use crate::error::KafkaError;
 use crate::ids::Offset;
@@ -352,7 +353,7 @@ impl ProducerStates {
             }
             if let Some(listed) = decode_in_order(&bytes) {
                 self.arrivals = Arc::new(listed.iter().map(|(id, _)| *id).collect());
-                let producers = listed.into_iter().collect();
+                let producers = listed.into_iter().collect_map();
                 self.transactions = OpenTransactions::of(&producers);
                 self.producers = Arc::new(producers);
                 self.log_starts_at(start, rules);

@@ -14,6 +14,7 @@
 //! field without one uses the default of its Rust type.
 
 use super::schema::{Malformed, Reader, Writer};
+use crate::collections::SharedSort;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, Topic, TopicId,
 };
@@ -192,7 +193,7 @@ impl<'a> StructWriter<'a> {
     }
 
     pub fn finish(mut self) {
-        self.tagged.sort_by_key(|(tag, _)| *tag);
+        self.tagged.shared_sort_by_key(|(tag, _)| *tag);
         self.writer.tagged_fields(&self.tagged);
     }
 }

@@ -14,6 +14,7 @@ use super::records::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
 };
 use super::version::MetadataVersion;
+use crate::collections::Collect;
 
 use crate::config::StoredSettings;
 use crate::ids::{
@@ -296,7 +297,11 @@ impl MetadataImage {
             ConfigResource::Topic(topic) => self.topic_settings(topic),
             ConfigResource::Broker(broker) => self.broker_settings(broker),
         };
-        settings.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect()
+        settings
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (name.to_string(), value.to_string()))
+            .collect_map()
     }
 
     /// Returns a copy of the settings of each group that has any.
@@ -309,9 +314,9 @@ impl MetadataImage {
             .range((ConfigResourceType::Group, Arc::default())..)
             .take_while(|((kind, _), _)| *kind == ConfigResourceType::Group);
         let copy = |settings: &Settings| {
-            settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
+            settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect_map()
         };
-        of_groups.map(|((_, group), settings)| (group.clone(), copy(settings))).collect()
+        of_groups.map(|((_, group), settings)| (group.clone(), copy(settings))).collect_map()
     }
 
     /// Returns the cluster-wide dynamic defaults and the dynamic settings of `broker`.

@@ -11,6 +11,7 @@ use super::records::{
     RegisterControllerRecord, TopicRecord,
 };
 use super::version::MetadataVersion;
+use crate::collections::SharedSort;
 use crate::config::BrokerConfig;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::time::{Micros, Time};
@@ -64,7 +65,7 @@ impl MetadataImage {
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let version = self.metadata_version();
         let mut features: Vec<_> = self.features.iter().collect();
-        features.sort_by_key(|(name, _)| &***name != MetadataVersion::FEATURE_NAME);
+        features.shared_sort_by_key(|(name, _)| &***name != MetadataVersion::FEATURE_NAME);
         let feature = |(name, level): (&Arc<str>, &i16)| {
             FeatureLevelRecord { name: Arc::clone(name), feature_level: *level }.into()
         };

@@ -2,6 +2,7 @@
 
 use super::Producer;
 use crate::client::Obstacle;
+use crate::collections::Collect;
 use crate::ids::NodeId;
 use crate::messages::produce::Acks;
 use crate::time::{Micros, Time};
@@ -26,10 +27,8 @@ impl Producer {
             self.accumulator.partitions().filter_map(|partition| self.accumulator.first(partition));
         let retried =
             sent.chain(first_queued).filter(|batch| batch.attempts > 0 && self.config.acks == Acks::All);
-        all.extend(
-            retried.map(|batch| batch.partition).collect::<BTreeSet<_>>().into_iter().map(Obstacle::Retries),
-        );
-        let busy: BTreeSet<NodeId> = self.client.unanswered().map(|(node, _)| node).collect();
+        all.extend(retried.map(|batch| batch.partition).collect_set().into_iter().map(Obstacle::Retries));
+        let busy: BTreeSet<NodeId> = self.client.unanswered().map(|(node, _)| node).collect_set();
         all.extend(busy.into_iter().filter(|node| self.has_backlog(*node, now)).map(Obstacle::Queue));
         all
     }

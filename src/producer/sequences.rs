@@ -20,6 +20,7 @@
 use super::Producer;
 use super::batches::ProducerBatch;
 use super::sender::InFlightProduce;
+use crate::collections::SharedSort;
 use crate::command::ClientError;
 use crate::config::ProducerConfig;
 use crate::era::Era;
@@ -561,7 +562,7 @@ impl Producer {
         let mut numbered: Vec<&mut ProducerBatch> =
             all.filter(|batch| sequences.tracks(batch) && !batch.is_forgotten).collect();
         let near = numbered.first().map_or(0, |batch| batch.sequence());
-        numbered.sort_by_key(|batch| order.sort_key(batch.sequence(), near));
+        numbered.shared_sort_by_key(|batch| order.sort_key(batch.sequence(), near));
         numbered
     }
 }

@@ -5,6 +5,7 @@
 
 use super::topic_control::decide;
 use super::{ControllerResult, QuorumController, Task};
+use crate::collections::Collect;
 use crate::command::refuse;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
@@ -50,7 +51,7 @@ impl BrokerSessions {
     pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> BrokerSessions {
         let contact = BrokerSession { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
         let given = image.brokers.iter().filter(|(_, broker)| rule.is_given_a_session(broker.fenced));
-        BrokerSessions(given.map(|(broker, _)| (*broker, contact)).collect())
+        BrokerSessions(given.map(|(broker, _)| (*broker, contact)).collect_map())
     }
 }
 

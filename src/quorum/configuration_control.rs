@@ -6,6 +6,7 @@
 use super::topic_control::{Outcome, decide};
 use super::{ControllerResult, QuorumController};
 use crate::admin::config_alteration::{Changes, ConfigAlteration, validate_broker_changes};
+use crate::collections::Collect;
 use crate::command::refuse;
 use crate::common::client_quota::ClientQuota;
 use crate::config::{Reconfiguration, StoredSettings, TieredStorage, reconfiguration};
@@ -55,7 +56,7 @@ fn deleted_broker_settings(request: &Request) -> Changes {
             let deleted = request.operations.iter().filter(|(name, operation)| {
                 **operation == ConfigOperation::Delete && reconfiguration(name) != Reconfiguration::Refused
             });
-            deleted.map(|(name, _)| (name.clone(), None)).collect()
+            deleted.map(|(name, _)| (name.clone(), None)).collect_map()
         }
         _ => Changes::new(),
     }
@@ -69,7 +70,7 @@ impl QuorumController {
         let changed = alteration
             .changes(&self.state.stored_settings(alteration.resource), &self.era, false)
             .and_then(|changes| {
-                let changes = changes.into_iter().chain(deleted).collect();
+                let changes = changes.into_iter().chain(deleted).collect_map();
                 self.change_resource(alteration.resource, &changes, is_real_client)
             })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
@@ -120,7 +121,7 @@ impl QuorumController {
         let kept = own.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
         let changed = changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
         let all: StoredSettings =
-            kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect();
+            kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect_map();
         self.config.topic_defaults.validate(&self.era, &all)?;
         if is_real_client {
             TieredStorage::of(&self.config, &self.era).check(&all)?;

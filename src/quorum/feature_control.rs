@@ -10,6 +10,7 @@ use super::ControllerResult;
 use super::QuorumController;
 use super::configuration_control::{MIN_ISR, record};
 use super::topic_control::{Outcome, decide};
+use crate::collections::SharedSort;
 use crate::command::{OperatorError, refuse};
 use crate::era::{Release, ReleaseRange};
 use crate::error::KafkaError;
@@ -54,7 +55,7 @@ pub(super) fn bootstrap_records(release: Release, formatted: &Levels, min_isr: u
     }
     let is_written = |name: &str| name != KRAFT_FEATURE;
     let mut written: Vec<_> = levels.iter().filter(|(name, _)| is_written(name)).collect();
-    written.sort_by_key(|(name, _)| &***name != MetadataVersion::FEATURE_NAME);
+    written.shared_sort_by_key(|(name, _)| &***name != MetadataVersion::FEATURE_NAME);
     records.extend(written.into_iter().map(|(name, number)| level(name, *number)));
     if levels.contains_key(ELR_FEATURE) {
         records.push(min_insync_replicas(min_isr));

@@ -4,6 +4,7 @@ use super::partition_change::{Election, PartitionChange};
 use super::placement::{UsableBroker, place};
 use super::{ControllerResult, QuorumController};
 use crate::admin::topic_name;
+use crate::collections::SharedSort;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, PartitionEpoch, Topic, TopicId, TopicPartition};
@@ -304,7 +305,7 @@ impl QuorumController {
                 removing: state.removing.clone(),
             })
             .collect();
-        moving.sort_by_key(|one| one.partition);
+        moving.shared_sort_by_key(|one| one.partition);
         let response = ListPartitionReassignmentsResponse { outcome: Ok(moving) }.into();
         ControllerResult { records: Vec::new(), response }
     }

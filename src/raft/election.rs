@@ -7,6 +7,7 @@ use super::client::RaftClient;
 use super::control_record::{ControlRecord, LeaderChangeMessage, LeaderChangeVoter};
 use super::leader_state::LeaderState;
 use super::quorum_state::{Campaign, Election, Role};
+use crate::collections::Collect;
 use crate::ids::{BrokerId, LeaderEpoch, Offset};
 use crate::node::{Env, Purpose};
 use crate::note::{Decided, Note};
@@ -69,7 +70,7 @@ impl RaftClient {
     }
 
     pub(super) fn others(&self) -> BTreeSet<BrokerId> {
-        self.voters.now().iter().map(|voter| voter.id).filter(|id| *id != self.own).collect()
+        self.voters.now().iter().map(|voter| voter.id).filter(|id| *id != self.own).collect_set()
     }
 
     pub(super) fn campaign(&self, until: Time) -> Campaign {

@@ -7,6 +7,7 @@
 //! 3. The batches to append. They accumulate until the oldest has waited for `append.linger.ms`.
 
 use super::{QuorumConfig, Voter};
+use crate::collections::{Collect, SharedSort};
 use crate::ids::{BrokerId, ConnectionId, DirectoryId, Offset};
 use crate::log::batch::RecordBatch;
 use crate::rules::quorum::begin_quorum_epoch::BeginQuorumEpoch;
@@ -100,7 +101,7 @@ impl LeaderState {
                 .map(|voter| Progress::of((voter.id, voter.directory), Time::ZERO))
                 .collect(),
             observers: Vec::new(),
-            unheard: voters.iter().map(|voter| voter.id).filter(|id| *id != own).collect(),
+            unheard: voters.iter().map(|voter| voter.id).filter(|id| *id != own).collect_set(),
             tells_again_at: now + Micros(config.fetch_timeout.0 / 2),
             check_until: now + check_quorum_timeout(config),
             fetched: BTreeSet::new(),
@@ -246,7 +247,7 @@ impl LeaderState {
     /// Returns the other voters, ordered by descending log end offset.
     pub(super) fn successors(&self, own: BrokerId) -> Vec<BrokerId> {
         let mut others: Vec<&Progress> = self.voters.iter().filter(|voter| voter.id != own).collect();
-        others.sort_by_key(|voter| std::cmp::Reverse(voter.end));
+        others.shared_sort_by_key(|voter| std::cmp::Reverse(voter.end));
         others.into_iter().map(|voter| voter.id).collect()
     }
 }

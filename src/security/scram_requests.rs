@@ -3,6 +3,7 @@
 //! Left out: with ZooKeeper, Kafka lets one request change both mechanisms of a user.
 
 use super::{Capabilities, Stored};
+use crate::collections::Collect;
 use crate::common::entity::{EntityChanges, credentials_of, user_of};
 use crate::common::sasl::{Credential, Mechanism};
 use crate::error::{ErrorCode, KafkaError};
@@ -44,7 +45,7 @@ impl Stored {
                 result.map(|(name, text)| changes.insert(credentials_of(&user), [(name, Some(text))].into()));
             (user, result.err())
         };
-        AlterUserScramCredentialsResponse { outcome: Ok(by_user.into_iter().map(store).collect()) }
+        AlterUserScramCredentialsResponse { outcome: Ok(by_user.into_iter().map(store).collect_map()) }
     }
 
     /// Returns the name and the value of the setting that stores a change.

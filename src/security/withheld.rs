@@ -3,6 +3,7 @@
 
 use super::Access;
 use super::refusal::{message, operator_error};
+use crate::collections::Collect;
 use crate::common::acl::Operation::{Describe, DescribeConfigs};
 use crate::common::acl::{CLUSTER_NAME, ResourceType};
 use crate::error::{ErrorCode, KafkaError};
@@ -95,7 +96,7 @@ impl Withheld {
                     let denied =
                         |topic: Topic| (topic, access.denied_operations(ResourceType::Topic, topic.name()));
                     it.denied_on_topics =
-                        it.metadata.topics.iter().map(|listed| denied(listed.topic)).collect();
+                        it.metadata.topics.iter().map(|listed| denied(listed.topic)).collect_map();
                     it.denied_operations = denied_on_cluster(access);
                 }
                 restore_topics(by_name, &mut it.metadata, access);

@@ -16,6 +16,7 @@
 //! Version 1 is flexible, and is written if the cluster's `transaction.version` is at least 1. A null value is a
 //! tombstone: the transactional id has expired.
 
+use crate::collections::Collect;
 pub use crate::common::TransactionState;
 use crate::hash_order::HashOrder;
 use crate::ids::{ProducerIdAndEpoch, Topic, TopicPartition};
@@ -131,7 +132,7 @@ impl TransactionLogValue {
             producer,
             timeout,
             state,
-            partitions: topics.map(|topics| topics.into_iter().flatten().collect()),
+            partitions: topics.map(|topics| topics.into_iter().flatten().collect_set()),
             last_update,
             start,
             previous_producer_id: None,

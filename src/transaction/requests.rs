@@ -13,6 +13,7 @@ use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
+use crate::collections::Collect;
 use crate::coordinator::LoadState;
 use crate::coordinator::Requester;
 use crate::era::Release;
@@ -272,8 +273,8 @@ impl TransactionCoordinator {
         let Ok(pattern) = pattern.map(whole_match).transpose() else {
             return refused(ErrorCode::INVALID_REGULAR_EXPRESSION);
         };
-        let states: BTreeSet<&str> = request.states.iter().map(|state| &**state).collect();
-        let producer_ids: BTreeSet<i64> = request.producer_ids.iter().copied().collect();
+        let states: BTreeSet<&str> = request.states.iter().map(|state| &**state).collect_set();
+        let producer_ids: BTreeSet<i64> = request.producer_ids.iter().copied().collect_set();
         transactions.retain(|listed| {
             let age = now.0 - self.ids[&listed.transactional_id].now.start.0;
             (states.is_empty() || states.contains(listed.state.name()))

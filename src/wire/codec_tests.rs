@@ -15,9 +15,12 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 
 fn samples() -> impl Iterator<Item = Json> {
-    ["kafka-3.9.1-dropped-in-4", "kafka-4.3.0"].into_iter().flat_map(|name| {
-        let path = format!("{}/sim/vectors/wire/{name}.jsonl.gz", env!("CARGO_MANIFEST_DIR"));
-        let lines = BufReader::new(flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap())).lines();
+    let files: [&[u8]; 2] = [
+        include_bytes!("../../sim/vectors/wire/kafka-3.9.1-dropped-in-4.jsonl.gz"),
+        include_bytes!("../../sim/vectors/wire/kafka-4.3.0.jsonl.gz"),
+    ];
+    files.into_iter().flat_map(|file| {
+        let lines = BufReader::new(flate2::read::GzDecoder::new(file)).lines();
         lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap())
     })
 }

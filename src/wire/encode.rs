@@ -1,6 +1,7 @@
 //! Writes a message by its schema. Large byte fields, such as record batches, become pieces of the frame without being
 //! copied.
 
+use crate::collections::SharedSort;
 use crate::wire::Refusal;
 use crate::wire::schema::{Field, Kind, Message};
 use crate::wire::value::{Struct, Value};
@@ -70,7 +71,7 @@ impl Writer {
             }
         }
         if self.is_flexible {
-            tagged.sort_by_key(|(tag, ..)| *tag);
+            tagged.shared_sort_by_key(|(tag, ..)| *tag);
             self.varint(tagged.len());
             for (tag, field, value) in tagged {
                 let mut inner = Writer { pieces: Vec::new(), open: BytesMut::new(), ..*self };

@@ -73,10 +73,9 @@ mod tests {
 
     #[test]
     fn every_api_of_kafka_is_either_offered_or_named_as_missing() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/vectors/api-keys/api-keys.tsv");
         let offered: Vec<i16> =
             offered(*RELEASES.last().unwrap(), false).map(|(api, _)| api.key.key()).collect();
-        for line in std::fs::read_to_string(path).unwrap().lines().skip(1) {
+        for line in include_str!("../../sim/vectors/api-keys/api-keys.tsv").lines().skip(1) {
             let cells: Vec<&str> = line.split('\t').collect();
             let key = cells[0].parse().unwrap();
             let newest_name = cells[1].rsplit(' ').next().unwrap();

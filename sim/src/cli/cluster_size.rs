@@ -1,7 +1,7 @@
 //! The parts of the sentence in which `trial new` and `trial report` describe a cluster.
 
-use crate::observers::trace::layout::counted;
 use kafka::era::Era;
+use simulator::observers::trace::layout::counted;
 use std::collections::BTreeSet;
 use std::fmt;
 

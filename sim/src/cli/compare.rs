@@ -4,14 +4,14 @@ use super::args::Compare;
 use super::out::Out;
 use super::run::files_with_extensions;
 use super::{Outcome, jobs};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
 use crate::tools::recording::compare::{Comparison, compare as play, show};
 use crate::tools::recording::file::{LARGEST, Recording};
 use crate::tools::recording::group_cases::GroupCase;
 use crate::tools::recording::log_cases::CaseFile;
 use crate::tools::recording::report;
 use crate::tools::recording::share_cases::ShareCase;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -3,13 +3,13 @@
 use super::Outcome;
 use super::args::Format;
 use super::out::Out;
-use crate::observers::trace::layout::{PAGE, table, wrapped};
-use crate::scenarios::builtin;
-use crate::scenarios::course::{FIRST, about, chapter_names, is_lesson};
-use crate::scenarios::find::{Answer, Story, answers};
-use crate::scenarios::problem::Problem;
 use clap::Args;
 use serde_json::json;
+use simulator::observers::trace::layout::{PAGE, table, wrapped};
+use simulator::scenarios::builtin;
+use simulator::scenarios::course::{FIRST, about, chapter_names, is_lesson};
+use simulator::scenarios::find::{Answer, Story, answers};
+use simulator::scenarios::problem::Problem;
 use std::path::Path;
 
 /// List or search the built-in scenarios.

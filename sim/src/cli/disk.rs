@@ -5,12 +5,6 @@ use super::args::Format;
 use super::one_run::{OneRun, json_of_run, last_line};
 use super::out::Out;
 use super::run::identity;
-use crate::base::nodes::Status;
-use crate::observers::trace::layout::counted;
-use crate::observers::trace::layout::{few, table};
-use crate::scenarios::problem::{Problem, list};
-use crate::scenarios::words::Span;
-use crate::simulation::World;
 use crate::tools::inspect::listing::{Directory, Sizes, directories, wall_clock};
 use crate::tools::inspect::log_dirs::{LogDirectory, log_directories};
 use crate::tools::inspect::lookup;
@@ -19,6 +13,12 @@ use clap::Args;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::time::Time;
 use serde_json::json;
+use simulator::base::nodes::Status;
+use simulator::observers::trace::layout::counted;
+use simulator::observers::trace::layout::{few, table};
+use simulator::scenarios::problem::{Problem, list};
+use simulator::scenarios::words::Span;
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// List the files on the brokers' disks.

@@ -6,10 +6,10 @@
 //! file.
 
 use super::out::Out;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use kafka::era::Era;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;

@@ -8,17 +8,17 @@ use super::args::{Eras, Format};
 use super::out::Out;
 use super::run::{outcome, read_all};
 use super::{Outcome, jobs, upgrade};
-use crate::observers::trace::layout::{PAGE, wrapped};
-use crate::scenarios::builtin;
-use crate::scenarios::eras::rule_names;
-use crate::scenarios::matrix::{self, Cell};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report::era_table;
-use crate::scenarios::run::{run as run_trial, seed_of};
-use crate::scenarios::validate::ValidScenario;
-use crate::search::why::known::KNOWN;
 use kafka::era::{RELEASES, Release};
 use kafka::rules::{Rules, plain_name};
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::builtin;
+use simulator::scenarios::eras::rule_names;
+use simulator::scenarios::matrix::{self, Cell};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report::era_table;
+use simulator::scenarios::run::{run as run_trial, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::why::known::KNOWN;
 
 /// Runs `trial eras`.
 pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {

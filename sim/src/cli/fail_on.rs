@@ -1,7 +1,7 @@
 //! The option `--fail-on`, which the commands that judge an application share.
 
-use crate::observers::checkers::external::FailOn;
 use clap::Args;
+use simulator::observers::checkers::external::FailOn;
 use std::collections::BTreeSet;
 
 /// The findings about an application that fail its verdict in addition to losses.

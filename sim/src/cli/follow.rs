@@ -5,11 +5,11 @@ use super::args::Format;
 use super::one_run::{OneRun, json_of_run, last_line};
 use super::out::Out;
 use super::run::identity;
-use crate::observers::trace::layout::{harmless, page, table, wrapped};
-use crate::scenarios::problem::Problem;
 use crate::tools::follow::{Event, trace};
 use clap::Args;
 use serde_json::json;
+use simulator::observers::trace::layout::{harmless, page, table, wrapped};
+use simulator::scenarios::problem::Problem;
 
 /// Trace one record.
 #[derive(Args, Debug)]

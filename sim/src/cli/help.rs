@@ -3,9 +3,9 @@
 use super::Outcome;
 use super::args::Arguments;
 use super::out::Out;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::reference::{conditions, settings, verbs};
 use clap::{Args, CommandFactory, Parser};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::reference::{conditions, settings, verbs};
 
 /// Show help for a command or for scenario files.
 #[derive(Args, Debug)]

@@ -52,13 +52,13 @@ mod upgrade;
 mod view;
 mod why;
 
-use crate::observers::trace::Zoom;
-use crate::observers::trace::layout::fit_into;
-use crate::scenarios::problem::Problem;
-use crate::search::jobs;
 use args::{Arguments, Command};
 use clap::{CommandFactory, Parser};
 use out::Out;
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::layout::fit_into;
+use simulator::scenarios::problem::Problem;
+use simulator::search::jobs;
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
@@ -84,7 +84,7 @@ pub fn main() -> ExitCode {
         fit_into(columns.into());
     }
     if let Some(filter) = &arguments.log
-        && let Err(error) = crate::base::tracing_log::set_up(filter)
+        && let Err(error) = simulator::base::tracing_log::set_up(filter)
     {
         return bad_input(&out, &Problem::new(format!("`--log {filter}`: {error}")));
     }
@@ -108,7 +108,7 @@ pub fn main() -> ExitCode {
         Command::Report(arguments) => report::report(arguments, &mut out),
         Command::Perf(perf) => perf::perf(perf, &mut out),
         Command::Schema => {
-            out.text(&crate::scenarios::file::schema());
+            out.text(&simulator::scenarios::file::schema());
             Ok(Outcome::AsExpected)
         }
         Command::Course(course) => course::course(course, &mut out),

@@ -3,13 +3,13 @@
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::run::read_all;
-use crate::scenarios::eras;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{RunResult, first_era, seed_of};
-use crate::scenarios::validate::ValidScenario;
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};
+use simulator::scenarios::eras;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, seed_of};
+use simulator::scenarios::validate::ValidScenario;
 use std::path::PathBuf;
 
 /// The command-line arguments that define one run: the scenario, the Kafka release, the seed and any overrides.

@@ -1,13 +1,13 @@
 //! Options that several commands share, and the parsers of all option values.
 
-use crate::scenarios::eras::{can_run, read_override as rule};
-pub use crate::scenarios::given::read as setting;
-use crate::scenarios::words::Span;
-use crate::search::explore::line;
-use crate::search::explore::parts::Part;
 use clap::Args;
 use clap::builder::{PossibleValue, TypedValueParser};
 use kafka::rules::{Rules, plain_name};
+use simulator::scenarios::eras::{can_run, read_override as rule};
+pub use simulator::scenarios::given::read as setting;
+use simulator::scenarios::words::Span;
+use simulator::search::explore::line;
+use simulator::search::explore::parts::Part;
 use std::ffi::OsStr;
 use std::ops::{Range, RangeInclusive};
 use std::sync::OnceLock;

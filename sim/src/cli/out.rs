@@ -2,10 +2,10 @@
 //! failure is.
 
 use super::args::When;
-use crate::observers::trace::layout::harmless_page;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::found::is_stream;
+use simulator::observers::trace::layout::harmless_page;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::found::is_stream;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::Mutex;

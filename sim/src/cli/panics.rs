@@ -1,8 +1,8 @@
 //! Ends the process after a panic. A panic in a search is reported with its trial, and its scenario is saved.
 
 use super::new::quoted;
-use crate::scenarios::run::in_progress::{self, InProgress};
-use crate::search::explore::found::Found;
+use simulator::scenarios::run::in_progress::{self, InProgress};
+use simulator::search::explore::found::Found;
 use std::io::Write;
 use std::sync::{Mutex, OnceLock};
 
@@ -56,9 +56,9 @@ fn report(InProgress { trial, mut scenario, is_exact }: InProgress, directory: O
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::run::{first_era, run_watched, seed_of};
-    use crate::search::explore::trial::Question;
-    use crate::simulation::World;
+    use simulator::scenarios::run::{first_era, run_watched, seed_of};
+    use simulator::search::explore::trial::Question;
+    use simulator::simulation::World;
 
     #[test]
     fn the_saved_scenario_repeats_the_trial_up_to_the_panic() {
@@ -78,7 +78,7 @@ mod tests {
         let text = report(run, Some(&Found::open(directory.path()).unwrap()));
         let file = directory.path().join("3.9.2-panic-7.json");
         assert!(text.contains("the trial with seed 7") && text.contains(&*file.to_string_lossy()), "{text}");
-        let saved = crate::scenarios::parse::read(&file, None, &[]).unwrap();
+        let saved = simulator::scenarios::parse::read(&file, None, &[]).unwrap();
         let mut until_panic = |world: &World| world.events() < EVENT;
         let again = run_watched(&saved, first_era(&saved), seed_of(&saved, None), false, &mut until_panic);
         assert_eq!(again.map(|result| result.hash).map_err(|aborted| aborted.problem.what), Ok(hash));

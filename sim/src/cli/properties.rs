@@ -1,9 +1,9 @@
 //! Reads Java properties files, such as `server.properties`, as `java.util.Properties.load` does. They often hold
 //! passwords, so no message quotes a line.
 
-use crate::scenarios::given::Given;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;

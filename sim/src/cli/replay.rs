@@ -9,17 +9,17 @@ use super::out::Out;
 use super::reproduce::{Recorded, with_seed};
 use super::run::identity;
 use super::session::{Session, only_for_sessions};
-use crate::observers::checkers::Violation;
-use crate::observers::trace::Zoom;
-use crate::scenarios::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::scenarios::run::{RunResult, first_era, run_watched, seed_of};
-use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::line::{self, Asked};
-use crate::search::explore::plan;
-use crate::search::explore::trial::{check_properties, realise_to_its_end};
-use crate::simulation::World;
+use simulator::observers::checkers::Violation;
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{RunResult, first_era, run_watched, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::line::{self, Asked};
+use simulator::search::explore::plan;
+use simulator::search::explore::trial::{check_properties, realise_to_its_end};
+use simulator::simulation::World;
 use std::path::Path;
 
 /// How many of the last lines of a run's timeline `trial replay` prints if `--last` is not given. Three times as many

@@ -7,14 +7,14 @@
 use super::jobs;
 use super::new::quoted;
 use super::out::Out;
-use crate::observers::trace::layout::{PAGE, wrapped};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{RunResult, first_era, seed_of};
-use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::line::{self, Asked};
-use crate::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
-use crate::simulation::World;
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::line::{self, Asked};
+use simulator::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 
 /// If a replay does not reproduce the expected failure, the scenario is run with each seed from 1 to this number.

@@ -2,11 +2,11 @@
 
 use super::new::quoted;
 use super::out::Out;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
 use crate::serve::security::{Security, Users};
 use crate::serve::session::Setup;
 use clap::Args;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
 use std::ffi::OsString;
 use std::path::PathBuf;
 

@@ -11,14 +11,14 @@ use super::disks::Disks;
 use super::out::Out;
 use super::run::{demanded, difference_lines, eras_of, identity, outcome};
 use super::{Outcome, jobs};
-use crate::observers::trace::layout::{PAGE, table, wrapped};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::range::Range;
-use crate::scenarios::report;
-use crate::scenarios::run::run as run_trial;
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::figures::{GAINS, RECORDS_READ};
 use kafka::era::Era;
+use simulator::observers::trace::layout::{PAGE, table, wrapped};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::range::Range;
+use simulator::scenarios::report;
+use simulator::scenarios::run::run as run_trial;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::figures::{GAINS, RECORDS_READ};
 use std::collections::BTreeSet;
 
 /// A range of seeds that excludes its upper bound.

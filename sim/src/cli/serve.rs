@@ -7,18 +7,18 @@ use super::options::{self, Settings, Which};
 use super::out::Out;
 use super::security::{SecurityOptions, command_words};
 use super::served::{Cluster, brokers_of, without_secret};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::seed_of;
-use crate::scenarios::step::Service;
-use crate::scenarios::validate::ValidScenario;
 use crate::serve::chaos::{Faults, Profile};
 use crate::serve::program::Program;
 use crate::serve::security::Security;
 use crate::serve::session::verdict::Verdict;
 use crate::serve::session::{RecordId, Setup};
 use crate::serve::{self, Command, Event, Options, Stopped};
-use crate::simulation::instances::MOST_INSTANCES;
 use clap::Args;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::seed_of;
+use simulator::scenarios::step::Service;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::instances::MOST_INSTANCES;
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -99,7 +99,7 @@ pub struct Serve {
 }
 
 pub fn brokers(text: &str) -> Result<u64, String> {
-    options::whole(text, 1..=crate::scenarios::limits::BROKERS)
+    options::whole(text, 1..=simulator::scenarios::limits::BROKERS)
 }
 
 fn port(text: &str) -> Result<u16, String> {

@@ -1,16 +1,6 @@
 //! The cluster of `trial serve` and `trial test`: from a file and options to the set-up of a session.
 
 use super::out::Out;
-use crate::scenarios::builtin;
-use crate::scenarios::eras;
-use crate::scenarios::given::{self, Given};
-use crate::scenarios::parse::{parse, with_defaults_of_serve};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::first_era;
-use crate::scenarios::source::Source;
-use crate::scenarios::step::{Kind, Service, Step};
-use crate::scenarios::text::write::write;
-use crate::scenarios::validate::{ValidScenario, validate_served};
 use crate::serve::security::without_secret_settings;
 use crate::serve::session::{FailOn, Setup};
 use clap::ValueEnum;
@@ -18,6 +8,16 @@ use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::messages::ApiKey;
 use serde_json::json;
+use simulator::scenarios::builtin;
+use simulator::scenarios::eras;
+use simulator::scenarios::given::{self, Given};
+use simulator::scenarios::parse::{parse, with_defaults_of_serve};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::first_era;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::{Kind, Service, Step};
+use simulator::scenarios::text::write::write;
+use simulator::scenarios::validate::{ValidScenario, validate_served};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;

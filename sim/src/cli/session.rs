@@ -4,16 +4,6 @@ use super::Outcome;
 use super::args::{Failing, Format, Replay, Shrink, Why};
 use super::disks::Disks;
 use super::out::Out;
-use crate::observers::trace::Zoom;
-use crate::observers::trace::layout::{PAGE, counted, harmless, wrapped};
-use crate::observers::trace::recorder::Recorder;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::scenarios::run::RunResult;
-use crate::search::jobs::Watch;
-use crate::search::why::case::Case;
-use crate::search::why::failure::Failure;
-use crate::search::why::report::{event_data, event_lines, supported_data, supported_text};
 use crate::serve::session::failure::SessionFailure;
 use crate::serve::session::file::{Ending, Recorded, SessionFile, is_session};
 use crate::serve::session::journal::{Journal, Observer};
@@ -24,8 +14,18 @@ use crate::serve::session::service::life::Explanation;
 use crate::serve::session::shrink::Part;
 use crate::serve::session::verdict::Verdict;
 use crate::serve::session::{self, Snapshot};
-use crate::simulation::World;
 use serde_json::json;
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::layout::{PAGE, counted, harmless, wrapped};
+use simulator::observers::trace::recorder::Recorder;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::RunResult;
+use simulator::search::jobs::Watch;
+use simulator::search::why::case::Case;
+use simulator::search::why::failure::Failure;
+use simulator::search::why::report::{event_data, event_lines, supported_data, supported_text};
+use simulator::simulation::World;
 use std::path::{Path, PathBuf};
 
 /// A session file, and the cluster that the user has selected.
@@ -320,7 +320,7 @@ impl Session {
         match lifted(&[&smaller, journal], &failure) {
             Ok((case, failure)) => {
                 say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
-                let steps = crate::search::shrink::executed_steps(&case.plan);
+                let steps = simulator::search::shrink::executed_steps(&case.plan);
                 super::shrink::shrink_case((case, Some(failure), steps), arguments, out)
             }
             Err(reason) => {

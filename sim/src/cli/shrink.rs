@@ -7,18 +7,18 @@ use super::out::Out;
 use super::replay::from_line;
 use super::session::Session;
 use super::{Outcome, interrupt};
-use crate::observers::trace::layout::{PAGE, wrapped};
-use crate::scenarios::eras;
-use crate::scenarios::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{first_era, seed_of};
-use crate::scenarios::write::write;
-use crate::search::explore::found::{is_stream, link_target, write_whole};
-use crate::search::explore::line;
-use crate::search::processors::Processors;
-use crate::search::shrink::{Order, shrink as search};
-use crate::search::why::case::Case;
-use crate::search::why::failure::Failure;
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::eras;
+use simulator::scenarios::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{first_era, seed_of};
+use simulator::scenarios::write::write;
+use simulator::search::explore::found::{is_stream, link_target, write_whole};
+use simulator::search::explore::line;
+use simulator::search::processors::Processors;
+use simulator::search::shrink::{Order, shrink as search};
+use simulator::search::why::case::Case;
+use simulator::search::why::failure::Failure;
 use std::fs::OpenOptions;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -46,7 +46,7 @@ pub fn shrink_case(
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
     let (mut is_announced, to) = (false, &*out);
-    let mut go_on = |progress: &crate::search::shrink::Progress| {
+    let mut go_on = |progress: &simulator::search::shrink::Progress| {
         let stopped = stop.load(Ordering::Relaxed);
         if stopped && !std::mem::replace(&mut is_announced, true) {
             meter.suspend(|| to.error(STOPPED));
@@ -130,7 +130,7 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
     out.warnings(&ready.warnings());
     let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
     case.rules = rule.clone();
-    Ok((case, failure, crate::search::shrink::executed_steps(ready.scenario())))
+    Ok((case, failure, simulator::search::shrink::executed_steps(ready.scenario())))
 }
 
 /// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.

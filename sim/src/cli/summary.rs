@@ -5,11 +5,11 @@ use super::args::Run;
 use super::disks::Disks;
 use super::out::Out;
 use super::run::{demanded, difference_lines, eras_of, identity, outcome, why_not};
-use crate::observers::trace::layout::{page, wrapped};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::scenarios::run::{first_era, run as run_trial, seed_of};
-use crate::scenarios::validate::ValidScenario;
+use simulator::observers::trace::layout::{page, wrapped};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{first_era, run as run_trial, seed_of};
+use simulator::scenarios::validate::ValidScenario;
 
 /// Prints the summary of each scenario in each of its releases.
 pub fn run(

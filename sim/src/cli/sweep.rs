@@ -6,18 +6,18 @@ use super::out::Out;
 use super::run::identity;
 use super::view::{may_write, written};
 use super::{Outcome, jobs, tables};
-use crate::observers::trace::layout::{PAGE, wrapped};
-use crate::scenarios::eras;
-use crate::scenarios::given;
-use crate::scenarios::parse::read_with;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::scenarios::run::{first_era, run_measured, seed_of};
-use crate::scenarios::sweep::{
+use crate::tools::view::bars;
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::eras;
+use simulator::scenarios::given;
+use simulator::scenarios::parse::read_with;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{first_era, run_measured, seed_of};
+use simulator::scenarios::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
-use crate::scenarios::validate::{ValidScenario, validate_with};
-use crate::tools::view::bars;
+use simulator::scenarios::validate::{ValidScenario, validate_with};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 

@@ -5,16 +5,16 @@ use super::args::{Format, Why as Arguments};
 use super::out::Out;
 use super::session::Session;
 use super::shrink::subject;
-use crate::scenarios::problem::Problem;
-use crate::search::processors::Processors;
-use crate::search::shrink::{Diagnosis, diagnosis};
-use crate::search::why::Support;
-use crate::search::why::case::Case;
-use crate::search::why::chances::chances;
-use crate::search::why::failure::Failure;
-use crate::search::why::report::{Why, supported_data, supported_text};
-use crate::search::why::slice::slice;
-use crate::search::why::variations::{fields, rules, steps, sufficient};
+use simulator::scenarios::problem::Problem;
+use simulator::search::processors::Processors;
+use simulator::search::shrink::{Diagnosis, diagnosis};
+use simulator::search::why::Support;
+use simulator::search::why::case::Case;
+use simulator::search::why::chances::chances;
+use simulator::search::why::failure::Failure;
+use simulator::search::why::report::{Why, supported_data, supported_text};
+use simulator::search::why::slice::slice;
+use simulator::search::why::variations::{fields, rules, steps, sufficient};
 
 /// Runs `trial why`.
 pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {

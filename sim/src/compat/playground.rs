@@ -1,8 +1,8 @@
 //! The released module `trial::playground`.
 
-use super::convert::Convert;
-use super::grammar::ValidScenario;
-use crate::scenarios::problem::Problem;
+use simulator::compat::convert::Convert;
+use simulator::compat::grammar::ValidScenario;
+use simulator::scenarios::problem::Problem;
 
 pub use crate::tools::playground::{Subject, Tell, answer};
 

@@ -1,8 +1,8 @@
 //! The released module `trial::view`.
 
-use super::convert::Convert;
-use super::grammar::ValidScenario;
-use crate::scenarios::run::RunResult;
+use simulator::compat::convert::Convert;
+use simulator::compat::grammar::ValidScenario;
+use simulator::scenarios::run::RunResult;
 
 pub use crate::tools::view::{Causes, End, Head, Kind, StoryLine as Told, ViewModel, ViewModel as Picture};
 
@@ -17,13 +17,13 @@ pub mod bars {
 }
 
 pub mod beside {
-    use crate::compat::convert::Convert;
-    use crate::compat::grammar::{Parsed, ValidScenario};
-    use crate::scenarios::eras::Override;
-    use crate::scenarios::given::Given;
-    use crate::scenarios::problem::Problem;
     use crate::tools::view::beside as working;
     use kafka::era::Era;
+    use simulator::compat::convert::Convert;
+    use simulator::compat::grammar::{Parsed, ValidScenario};
+    use simulator::scenarios::eras::Override;
+    use simulator::scenarios::given::Given;
+    use simulator::scenarios::problem::Problem;
 
     pub fn side_by_side(
         parsed: Parsed,

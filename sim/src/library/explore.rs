@@ -3,19 +3,19 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
-use crate::compat::convert::Convert;
-use crate::compat::explore::search::Summary;
-use crate::compat::explore::trial as released;
-use crate::scenarios::eras::{self, Override};
-use crate::scenarios::given::Given;
-use crate::scenarios::problem::Problem;
-use crate::search::explore::base_cluster::{BaseCluster, Own};
-use crate::search::explore::found::{name, replay_line, titled};
-use crate::search::explore::search::FIRST_SEED;
-use crate::search::explore::trial::{Outcome, Question};
-use crate::search::processors::Processors;
-use crate::search::why::executor::Executor;
-use crate::search::why::failure::Failure;
+use simulator::compat::convert::Convert;
+use simulator::compat::explore::search::Summary;
+use simulator::compat::explore::trial as released;
+use simulator::scenarios::eras::{self, Override};
+use simulator::scenarios::given::Given;
+use simulator::scenarios::problem::Problem;
+use simulator::search::explore::base_cluster::{BaseCluster, Own};
+use simulator::search::explore::found::{name, replay_line, titled};
+use simulator::search::explore::search::FIRST_SEED;
+use simulator::search::explore::trial::{Outcome, Question};
+use simulator::search::processors::Processors;
+use simulator::search::why::executor::Executor;
+use simulator::search::why::failure::Failure;
 use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -236,7 +236,7 @@ impl ExploreCheck {
         );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
-            Some(_) => crate::search::why::explain::NO_CAUSE.to_owned(),
+            Some(_) => simulator::search::why::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
             None => "this run does not fail when it is repeated with the behaviour of the newest Kafka \
                  release; use `trial why` to find the cause of the failure"

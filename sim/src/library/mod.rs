@@ -39,7 +39,7 @@ pub use explore::{ExploreCheck, Report};
 pub use program::test;
 pub use scenario::{ScenarioCheck, ScenarioRun};
 
-use crate::scenarios::eras::with_zookeeper;
+use simulator::scenarios::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 

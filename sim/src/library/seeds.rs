@@ -2,8 +2,8 @@
 //! test's code. If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of
 //! seeds) apply.
 
-use crate::scenarios::problem::Problem;
-use crate::search::explore::line;
+use simulator::scenarios::problem::Problem;
+use simulator::search::explore::line;
 use std::env::{VarError, var};
 use std::ops::{Range, RangeInclusive};
 

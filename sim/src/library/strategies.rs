@@ -24,21 +24,21 @@
 //!
 //! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
-use crate::compat::convert::Convert;
-use crate::compat::scenario::file as released;
-use crate::scenarios::eras::Override;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{RunResult, first_era, realise, seed_of};
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::write::write;
-use crate::search::explore::trial::{BUDGET, Question};
-use crate::search::shrink::{cluster, records, steps, waits};
-use crate::simulation::World;
 use kafka::era::Era;
 use proptest::arbitrary::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
+use simulator::compat::convert::Convert;
+use simulator::compat::scenario::file as released;
+use simulator::scenarios::eras::Override;
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, realise, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::write::write;
+use simulator::search::explore::trial::{BUDGET, Question};
+use simulator::search::shrink::{cluster, records, steps, waits};
+use simulator::simulation::World;
 use std::fmt;
 use std::panic::Location;
 

@@ -10,12 +10,12 @@
 use super::chaos::{Recovered, Recovery, Wait};
 use super::session::service::flow::{Breach, Flows, committing_groups, partitions};
 use super::session::{Inspection, Next};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::step::Service;
-use crate::simulation::World;
-use crate::simulation::incidents::What;
-use crate::simulation::instances::{Ending, InstanceId};
 use kafka::time::{Micros, Time};
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::step::Service;
+use simulator::simulation::World;
+use simulator::simulation::incidents::What;
+use simulator::simulation::instances::{Ending, InstanceId};
 use std::collections::BTreeMap;
 
 /// How often the state of the run is examined.

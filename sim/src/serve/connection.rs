@@ -3,9 +3,9 @@
 use super::host::Message;
 use super::real_host::Arrival;
 use super::security::Listener;
-use crate::simulation::instances::InstanceId;
 use bytes::Bytes;
 use kafka::ids::BrokerId;
+use simulator::simulation::instances::InstanceId;
 use std::io::IoSlice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -1,10 +1,10 @@
 //! Lets a cluster elect leaders before it ends. A test may end right after it has killed a leader, and only the new
 //! leader's log shows which acknowledged records are lost.
 
-use crate::scenarios::validate::ValidScenario;
 use crate::serve::session::verdict::Verdict;
 use crate::serve::session::{Input, Inspection, Next, Snapshot, state};
 use kafka::time::Time;
+use simulator::scenarios::validate::ValidScenario;
 
 /// The steps that wait for the elections. A minute is longer than the default session timeout of every release.
 const STEPS: &str = r#"[{"say": "A partition has no leader, so the server waits for an election before it ends."}, {"skip": "1m"}]"#;

@@ -4,11 +4,11 @@
 
 use super::control::{Answer, Call};
 use super::session::service::ServiceEvent;
-use crate::scenarios::problem::Problem;
-use crate::simulation::instances::{Ending, Exit, InstanceId, Order};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
+use simulator::scenarios::problem::Problem;
+use simulator::simulation::instances::{Ending, Exit, InstanceId, Order};
 use std::process::ExitStatus;
 use std::sync::Arc;
 use tokio::sync::oneshot;

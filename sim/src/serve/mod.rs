@@ -29,7 +29,6 @@ mod view;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod virtual_host;
 
-use crate::scenarios::problem::Problem;
 use host::Host;
 use kafka::ids::BrokerId;
 use program::Program;
@@ -38,6 +37,7 @@ use security::Security;
 use server::{End, Notice, Server};
 use session::record::Writer;
 use session::{Setup, Snapshot};
+use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;

@@ -3,9 +3,9 @@
 //! The leader of each group is a shell that waits for the end of a pipe from Trial, and then kills the group. So the
 //! processes end however Trial ends, and the id of the group is not reused while Trial still signals it.
 
-use crate::simulation::instances::Exit;
 use nix::sys::signal::{SIGCONT, SIGKILL, SIGSTOP, SIGTERM, Signal, kill, killpg};
 use nix::unistd::Pid;
+use simulator::simulation::instances::Exit;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, Stdio};

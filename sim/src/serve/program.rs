@@ -1,8 +1,8 @@
 //! The user's command as instances run it: its arguments, its environment, and where its output goes.
 
 use super::security::{Security, Users};
-use crate::scenarios::problem::Problem;
-use crate::simulation::instances::InstanceId;
+use simulator::scenarios::problem::Problem;
+use simulator::simulation::instances::InstanceId;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};

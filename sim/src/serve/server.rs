@@ -8,21 +8,21 @@ use super::election::ElectionWait;
 use super::host::{Host, Lag, Message};
 use super::security::{Gate, Users, without_secret_settings};
 use super::view::Beginning;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::step::Service;
-use crate::scenarios::validate::ValidScenario;
 use crate::serve::session::service::ServiceEvent;
 use crate::serve::session::verdict::Verdict;
 use crate::serve::session::{
     Input, Inspection, ListError, Next, Observed, Output, Outside, Setup, Snapshot, state, story,
 };
-use crate::simulation::World;
-use crate::simulation::instances::{Ending, InstanceId, Order};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kafka::ids::BrokerId;
 use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::{Micros, Time};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::Service;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
+use simulator::simulation::instances::{Ending, InstanceId, Order};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::process::ExitStatus;
 use std::sync::Arc;

@@ -148,7 +148,7 @@ fn no_file_contains_a_machine_path() {
 
 /// The architectural layers of `src`, lowest first. A file may import from its own layer and from lower ones.
 const CORE_LAYERS: &[&[&str]] = &[
-    &["ids", "time", "phases", "partition_map", "invariant"],
+    &["ids", "time", "phases", "partition_map", "invariant", "collections"],
     &[
         "era",
         "rules",

@@ -9,6 +9,7 @@
 //!
 //! Left out: multiple listeners (a broker has one).
 
+use crate::collections::{Collect, SharedSort};
 use crate::error::KafkaError;
 use crate::group::topics::TopicInfo;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
@@ -89,7 +90,7 @@ impl MetadataCache {
         let racks_of = |state: &LeaderAndIsrPartition| {
             let mut racks: Vec<Arc<str>> =
                 state.replicas.iter().filter_map(|broker| self.rack(*broker)).collect();
-            racks.sort();
+            racks.shared_sort();
             racks
         };
         let infos = self.snapshot.topics.iter().filter_map(|(topic, partitions)| {
@@ -107,7 +108,7 @@ impl MetadataCache {
 
     /// Returns the name of each topic that has an id.
     pub(in crate::broker) fn topic_names(&self) -> BTreeMap<TopicId, Topic> {
-        self.snapshot.topic_ids.iter().map(|(topic, id)| (*id, *topic)).collect()
+        self.snapshot.topic_ids.iter().map(|(topic, id)| (*id, *topic)).collect_map()
     }
 
     /// Returns the topic that has this id.

@@ -22,6 +22,7 @@
 //! - From 3.8 on, Kafka has eight caches, each with an eighth of the slots (KAFKA-9401).
 
 use super::fetch_read::CheckedPartition;
+use crate::collections::SharedSort;
 use crate::config::BrokerConfig;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
@@ -514,7 +515,7 @@ impl FetchSession {
             has_changed
         });
         if moves {
-            self.partitions.sort_by_key(|known| known.moves_to_end);
+            self.partitions.shared_sort_by_key(|known| known.moves_to_end);
             self.requested = None;
         }
     }

@@ -13,6 +13,7 @@
 //! Version 0 has no lookup by record timestamp. It lists segment boundaries instead.
 
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
+use crate::collections::Collect;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
@@ -59,7 +60,7 @@ impl ReplicaManager {
         let mut partitions = Vec::with_capacity(request.partitions.len());
         let mut seen = BTreeSet::new();
         let named = request.partitions.iter().map(|(tp, ..)| *tp);
-        let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect();
+        let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect_set();
         for (tp, query, epoch) in request.partitions {
             let listed = match duplicates.contains(&tp) {
                 true => Err(KafkaError::InvalidRequest),

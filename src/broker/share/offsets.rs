@@ -4,6 +4,7 @@
 use super::Shares;
 use super::persister::{Caller, Results};
 use crate::broker::data_plane::DataPlane;
+use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::messages::describe_share_group_offsets::{
@@ -61,7 +62,7 @@ impl DataPlane {
             };
             partitions.extend(numbers.into_iter().map(entry));
         }
-        let keys: BTreeSet<_> = partitions.iter().filter_map(|entry| key_of(&group, entry)).collect();
+        let keys: BTreeSet<_> = partitions.iter().filter_map(|entry| key_of(&group, entry)).collect_set();
         let calls = keys.into_iter().map(|key| (key, StateCall::Summarize)).collect();
         let describing = Describing { reply_to, group, partitions, lagging: None };
         self.with_shares(env, |shares, _, _| {
@@ -92,7 +93,7 @@ impl Shares {
                 let partition = self.resolve(key.partition, data).ok().filter(|_| state.start.is_some());
                 lagging.extend(partition.zip(state.finished).map(|lagging| (index, lagging)));
             }
-            let partitions = BTreeSet::from_iter(lagging.values().map(|(partition, _)| *partition));
+            let partitions = lagging.values().map(|(partition, _)| *partition).collect_set();
             describing.lagging = Some(lagging);
             return self
                 .persister

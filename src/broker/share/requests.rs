@@ -10,6 +10,7 @@ use super::sessions::{SessionKey, key_of};
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::security::read_error;
+use crate::collections::{Collect, SharedSort};
 use crate::error::ErrorCode;
 use crate::ids::ConnectionId;
 use crate::messages::share_acknowledge::{
@@ -253,14 +254,15 @@ impl Shares {
                     Ok(_) => own.unreported.remove(partition) | has_records(result),
                     Err(_) => own.unreported.insert(*partition) | true,
                 });
-                own.partitions.sort_by_key(|partition| fetched.get(partition).is_some_and(has_records));
+                own.partitions
+                    .shared_sort_by_key(|partition| fetched.get(partition).is_some_and(has_records));
             }
         }
         let errors = fetched.iter().flatten().map(|(partition, result)| (partition, result.as_ref().err()));
         let errors: BTreeSet<(TopicIdPartition, ErrorCode)> = errors
             .chain(response.results.iter().map(|(partition, result)| (partition, result.as_ref().err())))
             .filter_map(|(partition, error)| Some((*partition, *error?)))
-            .collect();
+            .collect_set();
         for (partition, error) in errors {
             let leader = self
                 .resolve(partition, data)

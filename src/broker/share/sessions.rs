@@ -3,6 +3,7 @@
 //! A member has one session at each broker from which it fetches. The session remembers its partitions, and ends with
 //! the connection that has opened it. Each request must have the next epoch of the session.
 
+use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::{ConnectionId, TopicPartition};
 use crate::messages::share_acknowledge::{CLOSE, OPEN, ShareAcknowledgeRequest};
@@ -84,11 +85,11 @@ impl Sessions {
             return Ok(Vec::new());
         }
         if !request.added.is_empty() || !request.forgotten.is_empty() {
-            let mut known = BTreeSet::from_iter(session.partitions.iter().copied());
+            let mut known = session.partitions.iter().copied().collect_set();
             let added = Vec::from_iter(request.added.iter().copied().filter(|added| known.insert(*added)));
             session.unreported.extend(&added);
             session.partitions.extend(added);
-            let forgotten = BTreeSet::from_iter(request.forgotten.iter().filter(|_| epoch != OPEN));
+            let forgotten = request.forgotten.iter().filter(|_| epoch != OPEN).collect_set();
             session.partitions.retain(|partition| !forgotten.contains(partition));
             session.named.retain(|partition| !forgotten.contains(partition));
             session.unreported.retain(|partition| !forgotten.contains(partition));

@@ -18,6 +18,7 @@ use super::general::without;
 use super::java_map::{JavaMap, JavaSet};
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown};
+use crate::collections::{Collect, SharedSort};
 use crate::ids::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -56,7 +57,7 @@ pub(super) fn assign_by_capacity<'a>(
 ) -> Result<ConstrainedAssignment<'a>, Thrown> {
     let total = group.total();
     let (min, max) = (total / claimed.owned.len(), total.div_ceil(claimed.owned.len()));
-    let mut left: BTreeSet<TopicPartition> = all_sorted(group).into_iter().collect();
+    let mut left: BTreeSet<TopicPartition> = all_sorted(group).into_iter().collect_set();
     let mut revoked: BTreeSet<TopicPartition> = BTreeSet::new();
     let mut transferring = BTreeMap::new();
     let mut assigned = JavaMap::default();
@@ -198,7 +199,7 @@ impl<'a> Quotas<'_, 'a> {
             owned.iter().copied().partition(|partition| !self.racks.mismatch(member, *partition));
         if self.fixed_in_3_7_1 {
             self.revoked.extend(far.into_iter().map(|partition| (partition, member)));
-            owned.sort_by_key(|owned| (owned.partition, owned.topic));
+            owned.shared_sort_by_key(|owned| (owned.partition, owned.topic));
         }
         owned.retain(|partition| !self.doubly.contains(*partition));
         let keeps = if owned.len() < self.min {

@@ -17,6 +17,7 @@ use super::java_map::{JavaMap, JavaSet};
 use super::movements::PartitionMovements;
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown, remove_first};
+use crate::collections::{Collect, SharedSort};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,10 +136,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
 
     /// Whether all group members subscribe to the same topics, and all of those topics have the same subscribers.
     fn all_alike(&self) -> bool {
-        let mut members =
-            self.members.values().map(|members| members.iter().copied().collect::<BTreeSet<&str>>());
-        let mut topics =
-            self.topics.values().map(|topics| topics.iter().copied().collect::<BTreeSet<Topic>>());
+        let mut members = self.members.values().map(|members| members.iter().copied().collect_set());
+        let mut topics = self.topics.values().map(|topics| topics.iter().copied().collect_set());
         let (first_members, first_topics) = (members.next(), topics.next());
         members.all(|members| Some(members) == first_members)
             && topics.all(|topics| Some(topics) == first_topics)
@@ -152,7 +151,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         for (_, partitions) in left.iter_mut() {
             partitions.retain(|partition| self.exists(*partition));
         }
-        let mut by_load: ByLoad<'a> = left.iter().map(|(member, left)| (left.len(), *member)).collect();
+        let mut by_load: ByLoad<'a> = left.iter().map(|(member, left)| (left.len(), *member)).collect_set();
         let mut sorted = Vec::new();
         while let Some((_, member)) = by_load.pop_last() {
             let left = left.get_mut(member).expect("every member in `by_load` is in the assignment");
@@ -174,7 +173,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
     fn sort_by_members(&self) -> Vec<TopicPartition> {
         let topics = self.group.partitions.keys().copied();
         let mut all: Vec<TopicPartition> = topics.flat_map(|topic| self.group.partitions(topic)).collect();
-        all.sort_by_key(|partition| (self.members_of(partition.topic).len(), *partition));
+        all.shared_sort_by_key(|partition| (self.members_of(partition.topic).len(), *partition));
         all
     }
 
@@ -220,7 +219,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
             }
             return unassigned;
         }
-        kept.sort_by_key(|partition| (self.members_of(partition.topic).len(), *partition));
+        kept.shared_sort_by_key(|partition| (self.members_of(partition.topic).len(), *partition));
         without(sorted, &kept)
     }
 
@@ -246,7 +245,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         mut unassigned: Vec<TopicPartition>,
     ) -> Result<(), Thrown> {
         let rule = self.group.era.rules.sticky_assignor;
-        self.by_load = self.current.iter().map(|(member, has)| (has.len(), *member)).collect();
+        self.by_load = self.current.iter().map(|(member, has)| (has.len(), *member)).collect_set();
         let initializing = self.by_load.last().is_none_or(|(most, _)| *most == 0);
         let mut left = unassigned.clone();
         if self.racks.is_used() {

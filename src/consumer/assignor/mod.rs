@@ -26,6 +26,7 @@ mod range;
 mod round_robin;
 mod sticky;
 
+use crate::collections::Collect;
 pub use crate::common::{Assignor, CustomAssignment, CustomAssignor};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
@@ -175,7 +176,7 @@ impl Assignor {
             Assignor::CooperativeSticky => cooperative_sticky::assign(&group, state)?,
             Assignor::Custom(custom) => custom.assign(&group),
         };
-        Ok(assigned.iter().map(|(member, partitions)| (Arc::from(*member), partitions.clone())).collect())
+        Ok(assigned.iter().map(|(member, partitions)| (Arc::from(*member), partitions.clone())).collect_map())
     }
 }
 
@@ -305,8 +306,8 @@ pub fn validate_cooperative(
 ) -> Result<(), String> {
     let (mut revoked, mut added) = (BTreeSet::new(), BTreeSet::new());
     for (member, subscription) in subscriptions {
-        let owned: BTreeSet<_> = subscription.owned.iter().copied().collect();
-        let now: BTreeSet<_> = assigned.get(member).into_iter().flatten().copied().collect();
+        let owned: BTreeSet<_> = subscription.owned.iter().copied().collect_set();
+        let now: BTreeSet<_> = assigned.get(member).into_iter().flatten().copied().collect_set();
         revoked.extend(owned.difference(&now).copied());
         added.extend(now.difference(&owned).copied());
     }

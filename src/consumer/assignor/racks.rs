@@ -1,6 +1,7 @@
 //! Rack awareness of the sticky assignors, from 3.5 on (KIP-881; `RackInfo` of `AbstractStickyAssignor`).
 
 use super::Group;
+use crate::collections::{Collect, SharedSort};
 use crate::ids::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ pub(super) fn is_rack_aware<'r, 'a: 'r>(
     consumer_racks: &BTreeSet<&str>,
     racks: impl Iterator<Item = &'r BTreeSet<&'a str>> + Clone,
 ) -> bool {
-    let all: BTreeSet<&str> = racks.clone().flatten().copied().collect();
+    let all: BTreeSet<&str> = racks.clone().flatten().copied().collect_set();
     consumer_racks.iter().any(|rack| all.contains(rack)) && racks.clone().any(|racks| *racks != all)
 }
 
@@ -44,13 +45,13 @@ impl<'a> RackInfo<'a> {
             return RackInfo::default();
         }
         let partitions = group.partitions.keys().flat_map(|topic| group.partitions(*topic));
-        let of = |partition| (partition, group.racks(partition).into_iter().collect::<BTreeSet<&str>>());
-        let partition_racks: BTreeMap<_, _> = partitions.map(of).collect();
+        let of = |partition| (partition, group.racks(partition).into_iter().collect_set());
+        let partition_racks: BTreeMap<_, _> = partitions.map(of).collect_map();
         let near =
             |racks: &BTreeSet<&str>| consumer_racks.values().filter(|rack| racks.contains(*rack)).count();
         let members_near =
-            partition_racks.iter().map(|(partition, racks)| (*partition, near(racks))).collect();
-        let own: BTreeSet<&str> = consumer_racks.values().copied().collect();
+            partition_racks.iter().map(|(partition, racks)| (*partition, near(racks))).collect_map();
+        let own: BTreeSet<&str> = consumer_racks.values().copied().collect_set();
         if is_rack_aware(&own, partition_racks.values()) {
             RackInfo { consumer_racks, partition_racks, members_near }
         } else {
@@ -83,7 +84,7 @@ impl<'a> RackInfo<'a> {
     /// rack has a replica of the partition.
     pub(super) fn sort_by_members_near(&self, partitions: &mut [TopicPartition]) {
         if !self.members_near.is_empty() {
-            partitions.sort_by_key(|partition| self.members_near.get(partition).copied().unwrap_or(0));
+            partitions.shared_sort_by_key(|partition| self.members_near.get(partition).copied().unwrap_or(0));
         }
     }
 

@@ -4,6 +4,7 @@
 use super::java_map::{Grouping, JavaMap};
 use super::racks::is_rack_aware;
 use super::{Assigned, Group};
+use crate::collections::Collect;
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -142,12 +143,12 @@ impl<'a> TopicState<'a> {
                 named.push((member, rack(member)));
             }
         }
-        let consumer_racks: BTreeSet<&str> = named.iter().filter_map(|(_, rack)| *rack).collect();
+        let consumer_racks: BTreeSet<&str> = named.iter().filter_map(|(_, rack)| *rack).collect_set();
         let racks: Racks<'a> = if consumer_racks.is_empty() {
             BTreeMap::new()
         } else {
-            let of = |partition| (partition, group.racks(partition).into_iter().collect());
-            group.partitions(topic).map(of).collect()
+            let of = |partition| (partition, group.racks(partition).into_iter().collect_set());
+            group.partitions(topic).map(of).collect_map()
         };
         let number = named.len() as i32;
         TopicState {

@@ -2,6 +2,7 @@
 //! not subscribe to the topic.
 
 use super::{Assigned, Group};
+use crate::collections::Collect;
 use std::collections::BTreeSet;
 
 /// Assigns partitions to members round-robin.
@@ -9,8 +10,11 @@ pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
     let mut assigned = group.empty_assignment();
     let mut members: Vec<&str> = group.subscriptions.keys().copied().collect();
     group.era.rules.member_order.sort(&mut members, |member| group.subscription(member).instance.clone());
-    let topics: BTreeSet<_> =
-        group.subscriptions.values().flat_map(|subscription| subscription.topics.iter().copied()).collect();
+    let topics: BTreeSet<_> = group
+        .subscriptions
+        .values()
+        .flat_map(|subscription| subscription.topics.iter().copied())
+        .collect_set();
     let mut next = 0;
     for topic in topics {
         for partition in group.partitions(topic) {

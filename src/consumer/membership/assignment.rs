@@ -7,6 +7,7 @@
 //!    other members can get those partitions.
 
 use super::{Membership, Name, RebalanceEvent};
+use crate::collections::Collect;
 use crate::consumer::assignor::{PartitionRacks, RebalanceProtocol, Subscription, validate_cooperative};
 use crate::consumer::protocol;
 use crate::ids::{Topic, TopicPartition};
@@ -124,8 +125,8 @@ impl Membership {
     /// racks. Topics that do not exist are omitted.
     fn snapshot(&self, topics: &PartitionRacks) -> MetadataSnapshot {
         let watches = self.era.rules.moved_racks.are_watched(self.settings.rack.is_some());
-        let racks = |racks: &Vec<Option<Name>>| racks.iter().filter(|_| watches).cloned().collect();
+        let racks = |racks: &Vec<Option<Name>>| racks.iter().filter(|_| watches).cloned().collect_set();
         let read = self.topics.iter().copied().chain(self.group_topics());
-        read.filter_map(|topic| Some((topic, topics.get(&topic)?.iter().map(racks).collect()))).collect()
+        read.filter_map(|topic| Some((topic, topics.get(&topic)?.iter().map(racks).collect()))).collect_map()
     }
 }

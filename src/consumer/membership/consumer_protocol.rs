@@ -14,6 +14,7 @@
 
 use super::reconciliation::Reconciliation;
 use super::{Membership, Name, Phase, RebalanceEvent};
+use crate::collections::SharedSort;
 use crate::consumer::assignor::NO_GENERATION;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
@@ -357,7 +358,7 @@ impl Membership {
         }
         self.generation = answer.epoch;
         let Some(mut partitions) = answer.assignment else { return };
-        partitions.sort();
+        partitions.shared_sort();
         let own = self.own();
         if own.target.as_ref().is_none_or(|target| target.partitions != partitions) {
             let number = own.target.as_ref().map_or(0, |target| target.number + 1);

@@ -11,6 +11,7 @@
 use super::consumer_protocol::{MemberState, Numbered};
 use super::{Membership, RebalanceEvent};
 use crate::client::Metadata;
+use crate::collections::SharedSort;
 use crate::ids::TopicPartition;
 use crate::time::Time;
 
@@ -73,7 +74,7 @@ impl Membership {
             numbers.iter().map(|number| TopicPartition { topic: own.names[id], partition: *number })
         });
         let mut assigned: Vec<TopicPartition> = named.collect();
-        assigned.sort();
+        assigned.shared_sort();
         assigned.dedup();
         let revoking = self.assigned.iter().copied().filter(|owned| !assigned.contains(owned)).collect();
         self.own().reconciliation = Some(Reconciliation { resolved, assigned, revoking });

@@ -6,6 +6,7 @@
 use super::membership::Membership;
 use super::{Context, Renewal, ShareRecord};
 use crate::client::Readiness;
+use crate::collections::Collect;
 use crate::common::share::{AcknowledgeType, TopicIdPartition};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, TopicPartition};
@@ -303,11 +304,8 @@ impl Sessions {
         } else if !self.wants_records {
             partitions.clone_from(&session.partitions);
         }
-        let added = partitions
-            .difference(&session.partitions)
-            .chain(acknowledged.keys())
-            .copied()
-            .collect::<BTreeSet<_>>();
+        let added =
+            partitions.difference(&session.partitions).chain(acknowledged.keys()).copied().collect_set();
         let forgotten =
             session.partitions.union(&added).filter(|it| !partitions.contains(it)).copied().collect();
         let max_records = if is_asked { config.group.max_poll_records as i32 } else { 0 };
@@ -436,7 +434,10 @@ impl Session {
                 .values()
                 .flat_map(BTreeMap::values)
                 .any(|kind| *kind == AcknowledgeType::Renew),
-            acknowledgements: acknowledged.iter().map(|(id, offsets)| (*id, batches_of(offsets))).collect(),
+            acknowledgements: acknowledged
+                .iter()
+                .map(|(id, offsets)| (*id, batches_of(offsets)))
+                .collect_map(),
         }
     }
 

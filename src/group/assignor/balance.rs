@@ -6,6 +6,7 @@
 //!    at most one. This is repeated while it moves anything.
 
 use super::{Subscriber, subscribers_by_topic};
+use crate::collections::{Collect, SharedSort};
 use crate::group::consumer::Partitions;
 use crate::ids::TopicId;
 use std::cmp::Ordering;
@@ -37,7 +38,7 @@ pub(super) fn assign(members: &[Subscriber<'_>]) -> Vec<Partitions> {
     let new =
         |(id, (count, subscribers))| (id, Topic { id, subscribers, owners: vec![None; count as usize] });
     let mut topics: BTreeMap<TopicId, Topic> =
-        subscribers_by_topic(members.iter().enumerate()).into_iter().map(new).collect();
+        subscribers_by_topic(members.iter().enumerate()).into_iter().map(new).collect_map();
     let mut loads = vec![0; members.len()];
     for (position, member) in members.iter().enumerate() {
         for (id, number) in member.target.iter().filter(|(id, _)| member.topics.contains_key(id)) {
@@ -47,7 +48,7 @@ pub(super) fn assign(members: &[Subscriber<'_>]) -> Vec<Partitions> {
         }
     }
     let mut topics: Vec<Topic> = topics.into_values().collect();
-    topics.sort_by(Topic::compare);
+    topics.shared_sort_by(Topic::compare);
     for topic in &mut topics {
         let mut ranking = Ranking::new(&topic.subscribers, &loads);
         for owner in topic.owners.iter_mut().filter(|owner| owner.is_none()) {
@@ -118,7 +119,7 @@ struct Ranking {
 impl Ranking {
     fn new(subscribers: &[usize], loads: &[i64]) -> Ranking {
         let mut members = subscribers.to_vec();
-        members.sort_by_key(|member| (loads[*member], *member));
+        members.shared_sort_by_key(|member| (loads[*member], *member));
         let end = members.len();
         let (light_load, heavy_load) = (loads[members[0]] - 1, loads[members[end - 1]] + 1);
         Ranking {

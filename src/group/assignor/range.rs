@@ -2,11 +2,13 @@
 //! come first, ordered by `group.instance.id`, and then the others by member id.
 
 use super::{Subscriber, subscribers_by_topic};
+use crate::collections::SharedSort;
 use crate::group::consumer::Partitions;
 
 pub(super) fn assign(members: &[Subscriber<'_>]) -> Vec<Partitions> {
     let mut ordered: Vec<_> = members.iter().enumerate().collect();
-    ordered.sort_by_key(|(_, member)| (member.instance.is_none(), member.instance.unwrap_or(member.id)));
+    ordered
+        .shared_sort_by_key(|(_, member)| (member.instance.is_none(), member.instance.unwrap_or(member.id)));
     let mut targets = vec![Partitions::new(); members.len()];
     for (id, (count, subscribers)) in subscribers_by_topic(ordered.into_iter()) {
         let (least, extra) = (count as usize / subscribers.len(), count as usize % subscribers.len());

@@ -4,6 +4,7 @@
 //! allows. The others, after the partitions that no member had, fill the quotas in the order of the members.
 
 use super::Subscriber;
+use crate::collections::Collect;
 use crate::group::consumer::Partitions;
 use crate::hash_order::HashOrder;
 use crate::ids::TopicId;
@@ -13,7 +14,7 @@ use std::collections::VecDeque;
 pub(super) fn assign(members: &[Subscriber<'_>], rule: UniformQuota) -> Vec<Partitions> {
     let topics = &members[0].topics;
     let order = HashOrder::Java.keys(topics.keys().copied());
-    let taken: Partitions = members.iter().flat_map(|member| member.target.iter().copied()).collect();
+    let taken: Partitions = members.iter().flat_map(|member| member.target.iter().copied()).collect_set();
     let all = order.iter().flat_map(|id| (0..topics[id]).map(|number| (*id, number)));
     let mut free: VecDeque<(TopicId, i32)> = all.filter(|partition| !taken.contains(partition)).collect();
     let total = topics.values().sum::<i32>() as usize;
@@ -30,7 +31,7 @@ pub(super) fn assign(members: &[Subscriber<'_>], rule: UniformQuota) -> Vec<Part
     }
     let fill = |(kept, quota): (Vec<_>, usize)| {
         let missing = (quota - kept.len()).min(free.len());
-        kept.into_iter().chain(free.drain(..missing)).collect()
+        kept.into_iter().chain(free.drain(..missing)).collect_set()
     };
     shares.into_iter().map(fill).collect()
 }

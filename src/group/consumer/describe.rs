@@ -1,6 +1,7 @@
 //! Handles ConsumerGroupDescribe, from the state as of the high watermark.
 
 use super::state::{ConsumerGroup, by_topic};
+use crate::collections::SharedSort;
 use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
 use crate::group::shards::Kind;
@@ -31,7 +32,7 @@ impl GroupCoordinator {
 
     fn describe_members(&self, group: &ConsumerGroup, env: &mut Env<'_>) -> DescribedConsumerGroup {
         let named = |mut partitions: Vec<&(TopicId, i32)>| -> NamedPartitions {
-            partitions.sort();
+            partitions.shared_sort();
             let all = by_topic(partitions).into_iter();
             all.filter_map(|(id, numbers)| Some((id, self.shards.topics.with_id(id)?, numbers))).collect()
         };

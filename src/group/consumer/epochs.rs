@@ -5,6 +5,7 @@ use super::heartbeat::Sender;
 use super::operation::{Operation, Refusal};
 use super::records::Record;
 use super::state::{Partitions, TopicSizes};
+use crate::collections::{Collect, SharedSort};
 use crate::common::EpochReason;
 use crate::config::GroupTime;
 use crate::group::Name;
@@ -58,7 +59,7 @@ impl Operation<'_, '_> {
         match self.rules().subscription_metadata.is_hashed() {
             true => (topics::hash(known.map(|(_, info)| info)), None),
             false => {
-                (0, Some(known.map(|(name, info)| (name.clone(), (info.id, info.partitions))).collect()))
+                (0, Some(known.map(|(name, info)| (name.clone(), (info.id, info.partitions))).collect_map()))
             }
         }
     }
@@ -87,7 +88,7 @@ impl Operation<'_, '_> {
                     .into_iter()
                     .filter_map(|name| topics.get(name))
                     .map(|it: &TopicInfo| (it.id, it.partitions))
-                    .collect(),
+                    .collect_map(),
                 target: group.target(id),
             }
         });
@@ -111,7 +112,7 @@ impl Operation<'_, '_> {
                 .iter()
                 .map(|(id, target)| (id.clone(), operation.topics().named(&**target)))
                 .collect();
-            targets.sort();
+            targets.shared_sort();
             GroupNote::TargetComputed { epoch, assignor: assignor.name(), targets }
         });
         changed.into_iter().try_for_each(|(id, target)| self.add(Record::Target(id, Some(target))))?;
@@ -127,7 +128,7 @@ impl Operation<'_, '_> {
     fn is_homogeneous(&self) -> bool {
         let subscriptions = self.group().members.values().map(|member| &member.subscription);
         let kinds: BTreeSet<_> =
-            subscriptions.map(|subscription| (&subscription.topics, &subscription.pattern)).collect();
+            subscriptions.map(|subscription| (&subscription.topics, &subscription.pattern)).collect_set();
         kinds.len() == 1 && kinds.iter().all(|(names, pattern)| names.is_empty() || pattern.is_none())
     }
 }

@@ -11,6 +11,7 @@ use super::operation::{Operation, Refusal, Timeout};
 use super::patterns::PatternChange;
 use super::records::Record;
 use super::state::{Assignment, ConsumerMember, Partitions, Subscription, by_topic};
+use crate::collections::Collect;
 use crate::common::EpochReason;
 use crate::config::GroupTime;
 use crate::coordinator::{Requester, fits_string_field};
@@ -150,7 +151,7 @@ impl Operation<'_, '_> {
             topics: request
                 .topics
                 .as_ref()
-                .map_or_else(|| former.topics.clone(), |all| Arc::new(all.iter().cloned().collect())),
+                .map_or_else(|| former.topics.clone(), |all| Arc::new(all.iter().cloned().collect_set())),
             pattern: newest(&request.pattern, &former.pattern).filter(|pattern| !pattern.is_empty()),
             rebalance_timeout: request.rebalance_timeout.unwrap_or(former.rebalance_timeout),
             assignor: newest(&request.assignor, &former.assignor),

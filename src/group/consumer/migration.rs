@@ -11,6 +11,7 @@ use super::ConsumerGroup;
 use super::operation::{Operation, Refusal, Timeout};
 use super::records::Record;
 use super::state::{Assignment, ClassicProtocols, MemberState, Owned, Partitions, Subscription};
+use crate::collections::Collect;
 use crate::common::Reason;
 use crate::consumer::protocol::{self, PROTOCOL_TYPE};
 use crate::error::{ErrorCode, KafkaError};
@@ -44,7 +45,7 @@ fn read_version(reader: &mut Reader) -> Result<i16, Malformed> {
 fn read_partitions(reader: &mut Reader, topics: &Topics) -> Result<Partitions, Malformed> {
     let by_name = reader.list(|reader| Ok((reader.string()?, reader.list(Reader::int32)?)))?;
     let known = by_name.into_iter().filter_map(|(name, numbers)| Some((topics.get(&name)?.id, numbers)));
-    Ok(known.flat_map(|(id, numbers)| numbers.into_iter().map(move |number| (id, number))).collect())
+    Ok(known.flat_map(|(id, numbers)| numbers.into_iter().map(move |number| (id, number))).collect_set())
 }
 
 /// Reads a subscription. Unlike a consumer, the coordinator keeps the names of topics that do not exist.
@@ -55,7 +56,7 @@ pub(super) fn read_subscription(bytes: &Bytes, topics: &Topics) -> Result<Classi
     let owned = if version >= 1 { read_partitions(&mut reader, topics)? } else { Partitions::new() };
     let _generation = if version >= 2 { reader.int32()? } else { -1 };
     let rack = if version >= 3 { reader.nullable_string()?.filter(|rack| !rack.is_empty()) } else { None };
-    Ok(ClassicSubscription { topics: Arc::new(names.into_iter().collect()), owned, rack })
+    Ok(ClassicSubscription { topics: Arc::new(names.into_iter().collect_set()), owned, rack })
 }
 
 /// Reads an assignment, and returns whether it has user data.
@@ -157,7 +158,7 @@ impl Operation<'_, '_> {
         self.add(Record::TargetEpoch(Some((generation, None))))?;
         for (member, _, target) in converted {
             let (assigned, revoking) =
-                (target.iter().map(|partition| (*partition, generation)).collect(), Owned::new());
+                (target.iter().map(|partition| (*partition, generation)).collect_map(), Owned::new());
             let assignment = Assignment {
                 epoch: generation,
                 previous_epoch: generation,

@@ -12,6 +12,7 @@
 use super::operation::{Operation, Refusal, Timeout};
 use super::records::Record;
 use super::state::{Assignment, ConsumerGroupState, MemberState, Owned, Partitions};
+use crate::collections::Collect;
 use crate::group::Name;
 use crate::ids::TopicId;
 use crate::note::GroupNote;
@@ -95,7 +96,7 @@ impl Operation<'_, '_> {
     fn subscribed_ids(&self, id: &Name) -> BTreeSet<TopicId> {
         let group = self.group();
         let names = group.topics_of(&group.members[id].subscription);
-        names.into_iter().filter_map(|name| self.topics().get(name)).map(|info| info.id).collect()
+        names.into_iter().filter_map(|name| self.topics().get(name)).map(|info| info.id).collect_set()
     }
 
     fn towards_target(

@@ -16,6 +16,7 @@
 use super::state::{
     Assignment, ClassicProtocols, Matches, MemberState, Owned, Partitions, Subscription, TopicSizes, by_topic,
 };
+use crate::collections::Collect;
 use crate::coordinator::encoding::{end, nested, read_end, write_list};
 use crate::group::Name;
 use crate::ids::TopicId;
@@ -152,7 +153,7 @@ impl Record {
             ),
             7 => {
                 let target = value.map(|value| read_partitions(value, 0)).transpose()?;
-                Record::Target(key.string()?, target.map(|target| Arc::new(target.into_keys().collect())))
+                Record::Target(key.string()?, target.map(|target| Arc::new(target.into_keys().collect_set())))
             }
             8 => Record::Assignment(key.string()?, value.map(read_assignment).transpose()?.map(Arc::new)),
             _ => Record::Matches(key.string()?, value.map(read_matches).transpose()?),
@@ -233,7 +234,7 @@ fn read_subscription(reader: &mut Reader) -> Result<Subscription, Malformed> {
         rack: reader.nullable_string()?,
         client: reader.string()?,
         host: reader.string()?,
-        topics: Arc::new(reader.list(Reader::string)?.into_iter().collect()),
+        topics: Arc::new(reader.list(Reader::string)?.into_iter().collect_set()),
         pattern: reader.nullable_string()?.filter(|pattern| !pattern.is_empty()),
         rebalance_timeout: reader.int32()?,
         assignor: reader.nullable_string()?,
@@ -254,7 +255,7 @@ fn read_topics(reader: &mut Reader) -> Result<TopicSizes, Malformed> {
         })?;
         reader.end_of_struct().map(|()| (name, (id, partitions)))
     })?;
-    Ok(topics.into_iter().collect())
+    Ok(topics.into_iter().collect_map())
 }
 
 fn read_assignment(reader: &mut Reader) -> Result<Assignment, Malformed> {
@@ -270,6 +271,6 @@ fn read_assignment(reader: &mut Reader) -> Result<Assignment, Malformed> {
 }
 
 fn read_matches(reader: &mut Reader) -> Result<Matches, Malformed> {
-    let topics = reader.list(Reader::string)?.into_iter().collect();
+    let topics = reader.list(Reader::string)?.into_iter().collect_set();
     Ok(Matches { topics, version: reader.int64()?, timestamp: Timestamp(reader.int64()?) })
 }

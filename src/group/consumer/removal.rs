@@ -6,6 +6,7 @@
 use super::operation::{Operation, Refusal, Task, Timeout, TimerKey};
 use super::records::Record;
 use super::state::{Assignment, MemberState, Owned};
+use crate::collections::Collect;
 use crate::common::EpochReason;
 use crate::config::GroupTime;
 use crate::group::Name;
@@ -27,7 +28,7 @@ impl Operation<'_, '_> {
         }
         self.note(|_| GroupNote::MemberAway { member: id.clone() });
         // The member that takes over may commit these partitions with any epoch.
-        let assigned = current.assigned.keys().map(|partition| (*partition, 0)).collect();
+        let assigned = current.assigned.keys().map(|partition| (*partition, 0)).collect_map();
         let away = Assignment { epoch, assigned, revoking: Owned::new(), ..*current };
         self.add(Record::Assignment(id.clone(), Some(Arc::new(away))))
     }
@@ -38,7 +39,7 @@ impl Operation<'_, '_> {
             return self.downgrade(&self.group().clone(), ids, true);
         }
         let patterns: BTreeSet<Name> =
-            ids.iter().filter_map(|id| self.group().members[id].subscription.pattern.clone()).collect();
+            ids.iter().filter_map(|id| self.group().members[id].subscription.pattern.clone()).collect_set();
         ids.iter().try_for_each(|id| self.add_tombstones(id))?;
         patterns.iter().try_for_each(|pattern| self.drop_unused(Some(pattern)))?;
         self.raise_epoch(Some(EpochReason::Removed))?;

@@ -1,6 +1,7 @@
 //! The state of a consumer group (`ConsumerGroup`, `ConsumerGroupMember`), and how each record changes it.
 
 use super::records::Record;
+use crate::collections::Collect;
 use crate::config::ServerAssignor;
 use crate::group::Name;
 use crate::hash_order::HashOrder;
@@ -238,7 +239,11 @@ impl ConsumerGroup {
     /// Returns the topics to which a member subscribes, by name or by regular expression.
     pub fn topics_of<'a>(&'a self, subscription: &'a Subscription) -> BTreeSet<&'a Name> {
         let matches = subscription.pattern.as_ref().and_then(|pattern| self.matches.get(pattern));
-        subscription.topics.iter().chain(matches.into_iter().flat_map(|matches| &matches.topics)).collect()
+        subscription
+            .topics
+            .iter()
+            .chain(matches.into_iter().flat_map(|matches| &matches.topics))
+            .collect_set()
     }
 
     /// Returns whether the coordinator has matched the pattern of every member against the topics.
@@ -250,7 +255,7 @@ impl ConsumerGroup {
     /// Returns the topics to which any member subscribes.
     pub fn subscribed_topics(&self) -> BTreeSet<&Name> {
         let named = self.members.values().flat_map(|member| member.subscription.topics.iter());
-        named.chain(self.matches.values().flat_map(|matches| &matches.topics)).collect()
+        named.chain(self.matches.values().flat_map(|matches| &matches.topics)).collect_set()
     }
 
     /// Returns the assignor that most members prefer, if any prefers one. Kafka counts them in a hash map, whose order

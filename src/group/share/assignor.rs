@@ -5,7 +5,7 @@
 //! keep as many partitions as they can. Kafka breaks ties in the order of its hash tables, and this code in sorted
 //! order.
 
-use crate::common::share::TopicIdPartition;
+use crate::collections::Collect;
 use crate::group::consumer::Partitions;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -37,8 +37,7 @@ fn spread(previous: &[&Partitions], partitions: &Partitions) -> Vec<Partitions> 
     let sharing = previous.len().div_ceil(partitions.len());
     let up_to = |members: usize| (sharing * partitions.len() * members).div_ceil(previous.len());
     let quota = |index: usize| up_to(index + 1) - up_to(index);
-    let mut shared =
-        BTreeMap::<TopicIdPartition, usize>::from_iter(partitions.iter().map(|partition| (*partition, 0)));
+    let mut shared = partitions.iter().map(|partition| (*partition, 0)).collect_map();
     let mut targets = vec![Partitions::new(); previous.len()];
     for (index, own) in previous.iter().enumerate() {
         for partition in own.intersection(partitions).take(quota(index)) {

@@ -3,6 +3,7 @@
 use super::assignor::assign;
 use super::records::Record;
 use super::state::{ShareGroup, ShareMember, ShareSubscription};
+use crate::collections::Collect;
 use crate::common::EpochReason;
 use crate::config::ShareGroupConfig;
 use crate::coordinator::{Requester, fits_string_field};
@@ -175,10 +176,10 @@ impl Operation<'_, '_> {
         let subscription = ShareSubscription {
             rack: request.rack.clone().or_else(|| before.subscription.rack.clone()),
             client: request.client.clone(),
-            topics: request
-                .topics
-                .as_ref()
-                .map_or_else(|| before.subscription.topics.clone(), |names| names.iter().cloned().collect()),
+            topics: request.topics.as_ref().map_or_else(
+                || before.subscription.topics.clone(),
+                |names| names.iter().cloned().collect_set(),
+            ),
         };
         let has_other_topics = subscription.topics != before.subscription.topics;
         if subscription != *before.subscription {
@@ -213,7 +214,7 @@ impl Operation<'_, '_> {
             &self.share_group().partitions.initialized,
             names.into_iter().filter_map(|name| self.topics().get(name)),
         );
-        ids.flat_map(|info| initialized.range((info.id, 0)..=(info.id, i32::MAX)).copied()).collect()
+        ids.flat_map(|info| initialized.range((info.id, 0)..=(info.id, i32::MAX)).copied()).collect_set()
     }
 
     /// Raises the group epoch for this reason, or if the subscribed topics or their initialized partitions have

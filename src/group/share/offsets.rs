@@ -4,6 +4,7 @@
 
 use super::records::Record;
 use super::state::StatePartitions;
+use crate::collections::Collect;
 use crate::common::share::SharePartitionKey;
 use crate::coordinator::Requester;
 use crate::error::ErrorCode;
@@ -145,7 +146,7 @@ impl GroupCoordinator {
                     .iter()
                     .map(|name| (name.clone(), id_of(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)));
                 let results = DeletedOffsets::from_iter(results);
-                let ids = results.values().flatten().copied().collect();
+                let ids = results.values().flatten().copied().collect_set();
                 *purpose = Purpose::DeleteOffsets(requester, results);
                 operation.delete_state(&ids)
             },
@@ -160,7 +161,7 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
     ) {
         self.begin_state_work(name, Purpose::DeleteGroup(requester), env, |operation, _| {
-            operation.delete_state(&operation.share_group().partitions.names.keys().copied().collect())
+            operation.delete_state(&operation.share_group().partitions.names.keys().copied().collect_set())
         });
     }
 
@@ -172,9 +173,10 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
     ) {
         let StateWork { group, purpose, .. } = work;
-        let errors = BTreeMap::from_iter(
-            results.iter().filter_map(|(key, result)| Some((key.partition, *result.as_ref().err()?))),
-        );
+        let errors = results
+            .iter()
+            .filter_map(|(key, result)| Some((key.partition, *result.as_ref().err()?)))
+            .collect_map();
         let (called, first_error) =
             (Partitions::from_iter(results.keys().map(|key| key.partition)), errors.values().next().copied());
         let finish = |operation: &mut Operation<'_, '_>| {
@@ -241,7 +243,7 @@ impl GroupCoordinator {
     ) {
         let names = &self.share_group(name).expect("the group is a share group").partitions.names;
         let is_deleted = |name: &Name| deleted.iter().any(|partition| partition.topic.name() == &**name);
-        let ids = BTreeSet::from_iter(names.iter().filter(|(_, name)| is_deleted(name)).map(|(id, _)| *id));
+        let ids = names.iter().filter(|(_, name)| is_deleted(name)).map(|(id, _)| *id).collect_set();
         if !ids.is_empty() {
             let forgotten = self.operate(name, env, |operation| {
                 operation.change_partitions(|all| all.forget(&ids)).map(|()| None)
@@ -272,10 +274,12 @@ impl Operation<'_, '_> {
             .chain(all.deleting.iter().copied());
         let name =
             |id| all.names.get(&id).cloned().or_else(|| Some(self.topics().with_id(id)?.name().into()));
-        all.names = BTreeSet::from_iter(ids)
+        all.names = ids
+            .into_iter()
+            .collect_set()
             .into_iter()
             .map(|id| (id, name(id).unwrap_or_else(|| "<UNKNOWN>".into())))
-            .collect();
+            .collect_map();
         self.coordinator.shards.initializing_since.insert(self.name.clone(), self.env.now);
         self.add_share(Record::Partitions(Some(Arc::new(all))))
     }
@@ -301,7 +305,7 @@ impl Operation<'_, '_> {
             && self.decide(|rules| rules.added_share_partition, |rule| rule.starts_at_zero());
         let starts =
             missing.into_iter().map(|partition| (partition, (at_zero && is_known(partition.0)).then_some(0)));
-        let calls = self.initialize(starts.collect(), false)?;
+        let calls = self.initialize(starts.collect_map(), false)?;
         Ok(Some(StateWork { group: self.name.clone(), calls, purpose: Purpose::Heartbeat }))
     }
 

@@ -10,6 +10,7 @@
 //! | 15   |                 | which partitions have a state in the share coordinator      |
 
 use super::state::{ShareSubscription, StatePartitions};
+use crate::collections::Collect;
 use crate::coordinator::encoding::{end, nested, write_list};
 use crate::group::Name;
 use crate::group::consumer::records::{read_number, read_partitions, write_partitions};
@@ -101,7 +102,8 @@ impl Record {
             return Err(Malformed);
         }
         let value = value.as_mut();
-        let partitions = |value: &mut Reader| Ok(Arc::new(read_partitions(value, 0)?.into_keys().collect()));
+        let partitions =
+            |value: &mut Reader| Ok(Arc::new(read_partitions(value, 0)?.into_keys().collect_set()));
         let record = match kind {
             10 => Record::Subscription(key.string()?, value.map(read_subscription).transpose()?),
             11 => Record::Epoch(value.map(|value| Ok((value.int32()?, value.int64()?))).transpose()?),
@@ -126,7 +128,7 @@ fn read_subscription(value: &mut Reader) -> Result<Arc<ShareSubscription>, Malfo
     Ok(Arc::new(ShareSubscription {
         rack,
         client,
-        topics: value.list(Reader::string)?.into_iter().collect(),
+        topics: value.list(Reader::string)?.into_iter().collect_set(),
     }))
 }
 

@@ -1,6 +1,7 @@
 //! A share group and its members. A group changes only by replaying its records.
 
 use super::records::Record;
+use crate::collections::Collect;
 use crate::group::Name;
 use crate::group::consumer::Partitions;
 use crate::ids::TopicId;
@@ -69,7 +70,7 @@ impl ShareGroup {
 
     /// Returns the names of the topics that any member subscribes to.
     pub fn subscribed_topics(&self) -> BTreeSet<&Name> {
-        self.members.values().flat_map(|member| &member.subscription.topics).collect()
+        self.members.values().flat_map(|member| &member.subscription.topics).collect_set()
     }
 
     pub(in crate::group) fn replay(&mut self, record: &Record) {

@@ -1,6 +1,7 @@
 //! The order in which an assignor sorts a group's members decides which partitions each member gets. A consumer restart
 //! that changes the order therefore moves partitions.
 
+use crate::collections::SharedSort;
 use crate::era::Release;
 
 rule! {
@@ -18,9 +19,9 @@ impl MemberOrder {
     /// Sorts member ids in the assignors' order. `instance` returns a member's `group.instance.id`. The sort is stable.
     pub fn sort<I: Ord>(self, members: &mut [&str], instance: impl Fn(&str) -> Option<I>) {
         match self {
-            MemberOrder::MemberId => members.sort(),
+            MemberOrder::MemberId => members.shared_sort(),
             MemberOrder::InstanceFirst => {
-                members.sort_by(|one, other| match (instance(one), instance(other)) {
+                members.shared_sort_by(|one, other| match (instance(one), instance(other)) {
                     (Some(one), Some(other)) => one.cmp(&other),
                     (None, None) => one.cmp(other),
                     (Some(_), None) => std::cmp::Ordering::Less,

@@ -1,6 +1,7 @@
 //! ApiVersions: the APIs that this module translates, and the broker's features.
 
 use super::{Translation, offered};
+use crate::collections::SharedSort;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::Offset;
@@ -76,7 +77,7 @@ fn respond(response: ApiVersionsResponse, context: &mut Context<'_>) -> Struct {
                 .then(|| fields! { ApiKey: ENVELOPE, MinVersion: 0, MaxVersion: 0 }),
         );
     }
-    apis.sort_by_key(|api| api.i16("ApiKey"));
+    apis.shared_sort_by_key(|api| api.i16("ApiKey"));
     let supported = response.supported_features.into_iter();
     let supported = supported
         .filter(|(_, levels)| *levels.start() > 0 || context.version >= HAS_LEVEL_ZERO)

@@ -6,6 +6,7 @@
 use super::{Translation, error_fields, limited};
 use crate::admin::config_alteration::check_operation;
 use crate::admin::validate_topic_name;
+use crate::collections::Collect;
 use crate::command::OperatorError;
 use crate::config::ConfigKind;
 use crate::era::{Era, Release};
@@ -137,7 +138,7 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
             ConfigOperation::Set(value) => (name, value),
             other => unreachable!("AlterConfigs has no operation {other:?}"),
         };
-        AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect(), validate_only)
+        AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect_map(), validate_only)
             .into()
     })
 }
@@ -252,7 +253,7 @@ fn altered_resource(
 
 /// Reads the operations on the settings of one resource.
 fn operations(configs: &[Struct], type_of: fn(&Struct) -> i8) -> Result<Operations, OperatorError> {
-    if configs.iter().map(|config| config.str("Name")).collect::<BTreeSet<_>>().len() < configs.len() {
+    if configs.iter().map(|config| config.str("Name")).collect_set().len() < configs.len() {
         return Err(invalid("Error due to duplicate config keys"));
     }
     let without_value = configs.iter().filter(|config| type_of(config) != DELETE && config.is_null("Value"));

@@ -10,6 +10,7 @@
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
+use crate::collections::Collect;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
@@ -97,7 +98,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         }
         session.epoch = FetchMetadata::FINAL_EPOCH;
     }
-    let ids = partitions.iter().filter_map(|it| Some((it.partition, it.topic_id?))).collect();
+    let ids = partitions.iter().filter_map(|it| Some((it.partition, it.topic_id?))).collect_map();
     let fetch = Fetch { isolation: isolation.unwrap_or_default(), ids, refused };
     let request = FetchRequest {
         isolation: fetch.isolation,
@@ -160,7 +161,7 @@ fn forgotten(
 impl Fetch {
     fn respond(self, mut response: FetchResponse, context: &mut Context<'_>) -> Struct {
         let mut leaders = Leaders::default();
-        let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect();
+        let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect_set();
         let mut partitions = Vec::with_capacity(response.partitions.len());
         for fetched in std::mem::take(&mut response.partitions) {
             let error = response.error_of(&fetched);

@@ -2,6 +2,7 @@
 
 use super::Translation;
 use super::partitions::{Requested, TOPICS, isolation_level, keep_last, leader_epoch};
+use crate::collections::Collect;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::BrokerId;
@@ -24,7 +25,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     }
     let (isolation, mut seen) = (isolation_level(request), BTreeSet::new());
     let keys = listed.iter().map(|(one, _)| (one.topic.clone(), one.number));
-    let repeated: BTreeSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect();
+    let repeated: BTreeSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect_set();
     if context.release.is_in(MERGES_REPEATS) {
         keep_last(&mut listed);
     }

@@ -3,6 +3,7 @@
 
 use super::partitions::{Layout, Requested, TOPICS, TopicKey};
 use super::{Translation, default_message, error_fields, limited, without_default_message};
+use crate::collections::{Collect, SharedSort};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
@@ -66,7 +67,7 @@ impl<T> Named<T> {
         mut results: Vec<(TopicPartition, Result<R, E>)>,
         fields: impl Fn(Result<R, ApiError>) -> Struct,
     ) -> Struct {
-        results.sort_by_key(|(partition, _)| *partition);
+        results.shared_sort_by_key(|(partition, _)| *partition);
         let results = results
             .into_iter()
             .map(|(partition, result)| keyed(partition, fields(result.map_err(Into::into))));
@@ -130,7 +131,7 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
             .partitions
             .iter()
             .map(|(it, result)| ((it.topic.name(), it.partition), result))
-            .collect();
+            .collect_map();
         let topics = entries.iter().map(|(name, numbers)| {
             let partitions = numbers.iter().map(|number| {
                 let error = match results.get(&(&**name, *number)) {
@@ -252,7 +253,7 @@ fn producers(result: Result<ActiveProducers, ApiError>) -> Struct {
 pub(super) fn describe_log_dirs(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     const REQUEST: Layout = Layout { name: "Topic", ..TOPICS };
     let named = Named::numbers(REQUEST.read_numbers(request, context)?);
-    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect());
+    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect_set());
     let described = DescribeLogDirsRequest { partitions };
     Ok(Translation::one(described, |response: DescribeLogDirsResponse, _| {
         fields! { ErrorCode: response.error, Results: response.directories.into_iter().map(log_dir).collect::<Vec<_>>() }
@@ -262,7 +263,7 @@ pub(super) fn describe_log_dirs(request: &Struct, context: &mut Context<'_>) -> 
 fn log_dir(directory: DescribedLogDir) -> Struct {
     let error = directory.logs.as_ref().err().copied();
     let mut logs = directory.logs.unwrap_or_default();
-    logs.sort_by_key(|log| log.partition);
+    logs.shared_sort_by_key(|log| log.partition);
     let logs = logs.into_iter().map(|log| {
         let fields =
             fields! { PartitionSize: log.size as i64, OffsetLag: log.offset_lag, IsFutureKey: log.is_future };

@@ -1,5 +1,6 @@
 //! The partition lists that the APIs for records, committed offsets and transactions have in common.
 
+use crate::collections::Collect;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::log::log_manager::METADATA_TOPIC;
@@ -170,8 +171,10 @@ impl Layout {
         results: Vec<(TopicPartition, Option<impl Into<ErrorCode>>)>,
         context: &Context<'_>,
     ) -> Struct {
-        let errors: BTreeMap<TopicPartition, ErrorCode> =
-            results.into_iter().filter_map(|(partition, error)| Some((partition, error?.into()))).collect();
+        let errors: BTreeMap<TopicPartition, ErrorCode> = results
+            .into_iter()
+            .filter_map(|(partition, error)| Some((partition, error?.into())))
+            .collect_map();
         self.write(requested.into_iter().map(|one| {
             let error = one.partition.map_or_else(Some, |partition| {
                 let error = *errors.get(&partition)?;

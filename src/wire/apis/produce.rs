@@ -7,6 +7,7 @@
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, keep_last};
+use crate::collections::Collect;
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
@@ -70,7 +71,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         _ => None,
     };
     let producers: BTreeSet<_> =
-        parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect();
+        parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect_set();
     let request_error = match producers.len() {
         // This error covers every partition, also those that are not passed on to the broker or only as a placeholder.
         1.. if transactional_id.is_none() && release.is_in(REQUIRES_TRANSACTIONAL_ID) => {
@@ -131,7 +132,7 @@ fn respond(
 ) -> Struct {
     let mut leaders = Leaders::default();
     let outcomes = response.partitions.iter().zip(sent);
-    let unmet: BTreeMap<_, _> = response.unmet.iter().copied().collect();
+    let unmet: BTreeMap<_, _> = response.unmet.iter().copied().collect_map();
     let mut errors_left = MOST_RECORD_ERRORS;
     let topics = RESPONSE.write_in_order(requested, outcomes, |_, outcome| match outcome {
         Err(error) => {

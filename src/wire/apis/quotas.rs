@@ -1,6 +1,7 @@
 //! DescribeClientQuotas and AlterClientQuotas.
 
 use super::{Translation, error_fields, limited};
+use crate::collections::Collect;
 use crate::common::entity::QuotaEntity;
 use crate::messages::api_error::ApiError;
 use crate::messages::complete_alter_client_quotas::{
@@ -43,7 +44,7 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
             (it.str("Key").to_string(), (!it.bool("Remove")).then(|| Float64(it.i64("Value") as u64).text()))
         };
         QuotaAlteration {
-            entity: QuotaEntity(parts.collect()),
+            entity: QuotaEntity(parts.collect_map()),
             settings: entry.structs("Ops").iter().map(setting).collect(),
         }
     };

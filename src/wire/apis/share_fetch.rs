@@ -2,6 +2,7 @@
 
 use super::partitions::Leaders;
 use super::{Translation, default_message};
+use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::TopicId;
 use crate::messages::share_acknowledge::{
@@ -40,7 +41,7 @@ fn session(request: &Struct) -> ShareAcknowledgeRequest {
         member: request.nullable_str("MemberId").unwrap_or_default(),
         session_epoch: request.i32("ShareSessionEpoch"),
         is_renewal: request.bool("IsRenewAck"),
-        acknowledgements: acknowledgements.collect(),
+        acknowledgements: acknowledgements.collect_map(),
     }
 }
 
@@ -75,7 +76,7 @@ pub(super) fn acknowledge(request: &Struct, _: &mut Context<'_>) -> Result<Trans
             .results
             .iter()
             .map(|(id, it)| (*id, fields! { ErrorCode: it.err(), ErrorMessage: message(it.err()) }));
-        respond(&response, partitions.collect(), context)
+        respond(&response, partitions.collect_map(), context)
     }))
 }
 
@@ -115,6 +116,6 @@ pub(super) fn fetch(request: &Struct, _: &mut Context<'_>) -> Result<Translation
             };
             (id, own)
         });
-        respond(&session, partitions.collect(), context)
+        respond(&session, partitions.collect_map(), context)
     }))
 }

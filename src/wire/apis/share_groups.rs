@@ -4,6 +4,7 @@
 use super::consumer_groups::{heartbeat_response, named_assignment};
 use super::group_admin::{error_message, operations};
 use super::{COORDINATOR_IS_FULL, Translation, default_message, limit_repeats};
+use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::TopicId;
 use crate::messages::alter_share_group_offsets::{
@@ -129,7 +130,7 @@ pub(super) fn alter_offsets(request: &Struct, context: &mut Context<'_>) -> Resu
             .iter()
             .map(|it| ((topic.str("TopicName"), it.i32("PartitionIndex")), it.i64("StartOffset")))
     });
-    let alter = AlterShareGroupOffsetsRequest { group: request.str("GroupId"), starts: starts.collect() };
+    let alter = AlterShareGroupOffsetsRequest { group: request.str("GroupId"), starts: starts.collect_map() };
     Ok(Translation::one(alter, |response: AlterShareGroupOffsetsResponse, _| {
         let error = error_fields(response.partitions.as_ref().err().copied());
         let partitions = response.partitions.into_iter().flatten();
@@ -141,7 +142,7 @@ pub(super) fn alter_offsets(request: &Struct, context: &mut Context<'_>) -> Resu
 }
 
 pub(super) fn delete_offsets(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let topics = request.structs("Topics").iter().map(|topic| topic.str("TopicName")).collect();
+    let topics = request.structs("Topics").iter().map(|topic| topic.str("TopicName")).collect_set();
     let delete = DeleteShareGroupOffsetsRequest { group: request.str("GroupId"), topics };
     Ok(Translation::one(delete, |response: DeleteShareGroupOffsetsResponse, _| {
         let error = error_fields(response.topics.as_ref().err().copied());

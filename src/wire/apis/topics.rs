@@ -7,6 +7,7 @@ use super::configs::config_fields;
 use super::{Translation, default_message, error_fields, topic_id, without_default_message};
 use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
+use crate::collections::Collect;
 use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId};
@@ -56,7 +57,7 @@ fn entries<K: Ord, T, S>(
         let result = only.ok_or_else(|| invalid(duplicate(&key))).and_then(|entry| translate(&key, entry));
         (key, result)
     };
-    unique.into_iter().map(translated).collect()
+    unique.into_iter().map(translated).collect_map()
 }
 
 /// Returns the result for each topic of a request: the error from its translation, else the error of the whole request,
@@ -278,7 +279,7 @@ fn delete_with_kraft(
         let twice: BTreeMap<NameAndId, TopicKey> = entries
             .iter()
             .filter_map(|(entry, sent)| Some((entry.clone(), sent.clone().ok().filter(is_twice)?)))
-            .collect();
+            .collect_map();
         let names = response.as_ref().map(|response| response.denied_names.clone()).unwrap_or_default();
         for (mut entry, result) in results(entries, response.map(|response| response.topics)) {
             entry.0 = entry.0.or_else(|| Some(names.get(&TopicKey::Id(entry.1?))?.name().into()));

@@ -9,10 +9,10 @@ use super::notes::{Notes, joined};
 use super::options::Options;
 use super::servers::{Quorum, Roles, Server, Servers};
 use crate::cli::properties::Place;
-use crate::observers::trace::layout::counted;
-use crate::scenarios::limits::BROKERS;
-use crate::scenarios::problem::Problem;
 use kafka::config::ConfigKind;
+use simulator::observers::trace::layout::counted;
+use simulator::scenarios::limits::BROKERS;
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeSet;
 
 const RACK: &str = "broker.rack";

@@ -6,14 +6,15 @@ use super::input::{Input, Origin};
 use super::notes::{Notes, joined};
 use super::options::ControlPlane;
 use super::servers::{Quorum, Roles, Server, Servers};
-use crate::observers::trace::layout::counted;
-use crate::scenarios::cluster::Cluster;
-use crate::scenarios::limits::CONTROLLERS;
-use crate::scenarios::problem::Problem;
 use kafka::config::ConfigKind;
 use kafka::metadata::features::{self, KRAFT_FEATURE};
 use kafka::metadata::version::MetadataVersion;
 use serde_json::{Value, json};
+use simulator::observers::trace::layout::counted;
+use simulator::scenarios::cluster::Cluster;
+use simulator::scenarios::limits::CONTROLLERS;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::text::json::from_value;
 
 /// Adds the controllers and the feature levels to `cluster`, which has its brokers already.
 pub(super) fn add(
@@ -114,10 +115,9 @@ fn add_separate(
         )));
     }
     cluster["controllers"] = json!(count);
-    let names =
-        serde_json::from_value::<Cluster>(json!({ "brokers": brokers.all.len(), "controllers": count }))
-            .expect("the numbers are within the limits")
-            .controller_names();
+    let names = from_value::<Cluster>(&json!({ "brokers": brokers.all.len(), "controllers": count }))
+        .expect("the numbers are within the limits")
+        .controller_names();
     let mut ids = servers.voters();
     ids.extend(described.iter().filter_map(|server| server.id));
     if !ids.is_empty() && !ids.iter().map(|id| format!("controller-{id}")).eq(names.iter().cloned()) {

@@ -10,11 +10,11 @@ use super::servers::Servers;
 use super::{controllers, release, topics};
 use crate::cli::cluster_size::{self, ClusterSize};
 use crate::cli::properties::Place;
-use crate::scenarios::problem::Problem;
 use kafka::config::ConfigKind;
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
 use serde_json::{Map, Value, json};
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
 use std::path::Path;
 

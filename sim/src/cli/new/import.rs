@@ -5,11 +5,11 @@
 
 use super::notes::Notes;
 use crate::cli::properties::{Place, Property};
-use crate::scenarios::eras::can_run;
-use crate::scenarios::given::check;
-use crate::scenarios::problem::Problem;
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig};
 use kafka::era::Era;
+use simulator::scenarios::eras::can_run;
+use simulator::scenarios::given::check;
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
 
 /// Kafka settings, by name.

@@ -5,22 +5,23 @@
 
 use super::description::Description;
 use super::options::ControlPlane;
-use crate::scenarios::file::{Batches, Scenario, Verdict};
-use crate::scenarios::limits::FILE_BYTES;
-use crate::scenarios::parse::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::own_applications::longest;
-use crate::scenarios::run::run;
-use crate::scenarios::source::Source;
-use crate::scenarios::step::Workload;
-use crate::scenarios::validate::validate;
-use crate::scenarios::words::{Destination, Span, Table};
-use crate::scenarios::write::write;
 use clap::ValueEnum;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::scenarios::file::{Batches, Scenario, Verdict};
+use simulator::scenarios::limits::FILE_BYTES;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::own_applications::longest;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Workload;
+use simulator::scenarios::text::json::from_value;
+use simulator::scenarios::validate::validate;
+use simulator::scenarios::words::{Destination, Span, Table};
+use simulator::scenarios::write::write;
 
 /// The beginning of a line in the `about` of a file that holds a note of `trial new`. `trial report` repeats it.
 pub(in crate::cli) const NOTE: &str = "Note: ";
@@ -166,7 +167,7 @@ fn workload(description: &Description) -> Workload {
     let to: Vec<_> =
         description.busy_topics.iter().map(|name| Destination(TopicPartition::any_of(name))).collect();
     let workload = json!({ "by": "producer-1", "to": to, "every": every, "size": size });
-    let workload: Workload = serde_json::from_value(workload).expect("the template is a valid workload");
+    let workload: Workload = from_value(&workload).expect("the template is a valid workload");
     let seconds = (longest(&workload, 1).0 / 1_000_000).clamp(1, 3600);
     Workload { during: Some(Span(Micros(seconds * 1_000_000))), ..workload }
 }

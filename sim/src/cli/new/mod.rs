@@ -14,15 +14,15 @@ mod topics;
 
 use super::Outcome;
 use super::out::Out;
-use crate::observers::trace::layout::{page, wrapped};
-use crate::scenarios::file::schema;
-use crate::scenarios::problem::Problem;
-use crate::search::explore::found::{is_stream, write_whole};
 use clap::Args;
 use description::Description;
 use incident::{Incident, text};
 pub(super) use incident::{NOTE, random_keys};
 use options::Options;
+use simulator::observers::trace::layout::{page, wrapped};
+use simulator::scenarios::file::schema;
+use simulator::scenarios::problem::Problem;
+use simulator::search::explore::found::{is_stream, write_whole};
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
@@ -93,7 +93,7 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let (schema_file, schema_name) = schema_for(&path);
     let description = Description::of(&arguments.cluster, arguments.incident)?;
-    let (text, notes_of_run) = crate::search::jobs::with_spinner("running the new scenario", || {
+    let (text, notes_of_run) = simulator::search::jobs::with_spinner("running the new scenario", || {
         text(arguments.incident, &description, &schema_name)
     })?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {

@@ -1,9 +1,9 @@
 //! The options of `trial new` that describe the cluster.
 
 use crate::cli::options::whole;
-use crate::scenarios::limits::{BROKERS, PARTITIONS};
-use crate::scenarios::words::Span;
 use clap::{Args, ValueEnum};
+use simulator::scenarios::limits::{BROKERS, PARTITIONS};
+use simulator::scenarios::words::Span;
 use std::path::PathBuf;
 
 const CLUSTER: &str = "Your cluster";

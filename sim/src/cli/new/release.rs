@@ -3,10 +3,10 @@
 use super::notes::Notes;
 use super::options::{ControlPlane, Options};
 use super::servers::Servers;
-use crate::scenarios::eras;
-use crate::scenarios::problem::Problem;
 use kafka::era::Era;
 use kafka::metadata::version::MetadataVersion;
+use simulator::scenarios::eras;
+use simulator::scenarios::problem::Problem;
 
 /// The releases of a new file without `--era`: the newest, and the newest with ZooKeeper.
 const ERAS: [&str; 2] = ["4.4", "3.9"];

@@ -5,7 +5,7 @@ use super::input::{Node, Origin};
 use super::notes::{Notes, joined};
 use super::options::ControlPlane;
 use crate::cli::properties::{Place, Property};
-use crate::scenarios::problem::Problem;
+use simulator::scenarios::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
 
 const VOTERS: &str = "controller.quorum.voters";

@@ -6,12 +6,12 @@ use super::input::{Input, Placement, Topic};
 use super::notes::{Notes, joined};
 use super::options::Options;
 use crate::cli::properties::Place;
-use crate::observers::trace::layout::counted;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::topic_name;
 use kafka::config::{ConfigKind, ThrottleSide, ThrottledReplicas};
 use kafka::coordinator::is_internal;
 use serde_json::{Map, Value, json};
+use simulator::observers::trace::layout::counted;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::topic_name;
 
 const DEFAULT_FACTOR: &str = "default.replication.factor";
 

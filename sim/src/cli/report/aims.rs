@@ -6,12 +6,12 @@
 
 use super::incidents::Incident;
 use super::subject::Subject;
-use crate::observers::outages::coordinator_partition;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::run::{Budget, first_era, run_within};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
+use simulator::observers::outages::coordinator_partition;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::run::{Budget, first_era, run_within};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A role that an incident can be aimed at.

@@ -5,8 +5,8 @@ use super::costs::Cost;
 use super::incidents::Incident;
 use super::runs::{Row, worst_of};
 use crate::cli::tables;
-use crate::observers::trace::layout::harmless;
 use pulldown_cmark::Event;
+use simulator::observers::trace::layout::harmless;
 
 /// The number of characters of the longest bar in Markdown.
 const BAR: u64 = 40;

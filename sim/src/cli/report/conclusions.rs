@@ -8,8 +8,8 @@ use super::runs::{Row, all_runs, measured, worst_of};
 use super::upgrade::{Upgraded, changed_incidents};
 use super::{Findings, risks};
 use crate::cli::tables::{markdown_code as code, markdown_text};
-use crate::observers::trace::layout::counted;
 use crate::tools::upgrade::violations_in_words;
+use simulator::observers::trace::layout::counted;
 use std::collections::BTreeSet;
 
 /// The longest wait that is normal without an incident, in microseconds.

@@ -1,14 +1,14 @@
 //! Measures what one run costs the clients, and describes how two costs differ.
 
-use crate::base::histogram::Histogram;
-use crate::observers::trace::duration;
-use crate::scenarios::file::DeclaredLoss;
-use crate::scenarios::run::{Budget, RunResult, first_era, run_prepared};
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 use serde::Serialize;
+use simulator::base::histogram::Histogram;
+use simulator::observers::trace::duration;
+use simulator::scenarios::file::DeclaredLoss;
+use simulator::scenarios::run::{Budget, RunResult, first_era, run_prepared};
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A figure must change by this many percent to count as different. A wait must also change by [`LEAST_CHANGE`].

@@ -4,9 +4,9 @@ use super::aims::{Roles, Target};
 use super::costs::{Cost, time};
 use super::runs::{Row, worst_of};
 use super::subject::Subject;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
 use serde_json::{Value, json};
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
 
 /// The shortest wait that counts as an outage, in microseconds.
 const OUTAGE: u64 = 1_000_000;

@@ -3,9 +3,9 @@
 use super::runs::{Row, Run};
 use super::subject::Subject;
 use super::{Findings, markdown};
-use crate::observers::trace::layout::harmless;
-use crate::scenarios::given::Given;
 use serde_json::{Value, json};
+use simulator::observers::trace::layout::harmless;
+use simulator::scenarios::given::Given;
 
 /// The beginning of every report in JSON.
 pub(super) const START: &str = r#"{"report":"#;

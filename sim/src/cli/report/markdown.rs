@@ -10,8 +10,8 @@ use super::subject::Subject;
 use super::upgrade::Upgraded;
 use crate::cli::cluster_size::{self, ClusterSize};
 use crate::cli::tables::{markdown_code as code, markdown_text};
-use crate::observers::trace::layout::{counted, markdown_table};
 use pulldown_cmark::{Options, Parser};
+use simulator::observers::trace::layout::{counted, markdown_table};
 
 /// The beginning of every report in Markdown.
 pub(super) const TITLE: &str = "# What incidents cost";

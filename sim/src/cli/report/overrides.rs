@@ -3,7 +3,7 @@
 use super::aims::Roles;
 use super::runs::{Plan, Run};
 use super::subject::Subject;
-use crate::scenarios::validate::ValidScenario;
+use simulator::scenarios::validate::ValidScenario;
 use std::cmp::Reverse;
 
 /// Returns a sentence for each overridden setting without which all `runs` have the same figures, to the microsecond.

@@ -8,7 +8,7 @@ use super::costs::{Cost, Harm};
 use super::incidents::Incident;
 use super::runs::{Plan, Row, Run, measured};
 use super::subject::Subject;
-use crate::scenarios::given::{Given, belongs_to_somebody};
+use simulator::scenarios::given::{Given, belongs_to_somebody};
 use std::cmp::Reverse;
 
 /// How many incidents each candidate is tried on.

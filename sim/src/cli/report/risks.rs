@@ -1,9 +1,9 @@
 //! Finds the settings that allow a loss or an outage. Many of these need a rarer failure than the standard incidents.
 
 use super::subject::{PlacedTopic, Subject};
-use crate::observers::outages::replication_setting;
 use crate::tools::upgrade::{Features, producers_with_weak_acks};
 use kafka::coordinator::is_internal;
+use simulator::observers::outages::replication_setting;
 
 /// Returns one sentence for each risk.
 pub(super) fn of(subject: &Subject) -> Vec<String> {

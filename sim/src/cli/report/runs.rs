@@ -5,7 +5,7 @@ use super::aims::{Roles, Target};
 use super::costs::Cost;
 use super::incidents::Incident;
 use super::subject::Subject;
-use crate::search::jobs::{Jobs, in_parallel};
+use simulator::search::jobs::{Jobs, in_parallel};
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 

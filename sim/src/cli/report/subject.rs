@@ -3,21 +3,22 @@
 //! Every scenario has the same frame: the applications start, the traffic starts ten seconds later, the incident
 //! begins after another five, and the traffic stops when the cluster has had time to recover.
 
-use crate::scenarios::cluster::{ClientSpec, Cluster, Controllers};
-use crate::scenarios::eras::{has_quorum, of_node};
-use crate::scenarios::file::{Scenario, Verdict};
-use crate::scenarios::given::Given;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::own_applications::{OwnApplications, is_traffic};
-use crate::scenarios::run::{first_era, started_cluster};
-use crate::scenarios::step::{Step, Workload};
-use crate::scenarios::validate::{ValidScenario, validate_with};
-use crate::scenarios::words::{Destination, Span, Table};
 use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, Release};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::scenarios::cluster::{ClientSpec, Cluster, Controllers};
+use simulator::scenarios::eras::{has_quorum, of_node};
+use simulator::scenarios::file::{Scenario, Verdict};
+use simulator::scenarios::given::Given;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::own_applications::{OwnApplications, is_traffic};
+use simulator::scenarios::run::{first_era, started_cluster};
+use simulator::scenarios::step::{Step, Workload};
+use simulator::scenarios::text::json::from_value;
+use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::words::{Destination, Span, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest time for which the traffic can last.
@@ -59,7 +60,7 @@ pub(super) struct Subject {
 }
 
 fn steps(json: Value) -> Result<Vec<Step>, String> {
-    serde_json::from_value(json).map_err(|error| error.to_string())
+    from_value(&json).map_err(|error| error.to_string())
 }
 
 impl Subject {
@@ -113,7 +114,7 @@ impl Subject {
         let workload = json!({ "workload": { "by": producer, "to": topics, "every": "20ms", "for": "1h" } });
         self.notes.push(format!("The file has no workload, so {producer} sends 50 records per second."));
         let steps = json!([crate::cli::new::random_keys(&producer), workload]);
-        self.own.steps.extend(serde_json::from_value::<Vec<Step>>(steps).expect("the steps are valid"));
+        self.own.steps.extend(from_value::<Vec<Step>>(&steps).expect("the steps are valid"));
         // The entry exists already if the producer is one of the file.
         _ = self.own.cluster.clients.add(producer, ClientSpec::default());
         Ok(())
@@ -185,7 +186,7 @@ impl Subject {
 
     fn validated(&self, steps: Vec<Step>, title: &str) -> Result<ValidScenario, Problem> {
         let scenario = json!({ "title": title, "cluster": { "brokers": 1 }, "steps": [], "verdicts": {} });
-        let mut scenario: Scenario = serde_json::from_value(scenario).expect("the frame is a valid scenario");
+        let mut scenario: Scenario = from_value(&scenario).expect("the frame is a valid scenario");
         (scenario.cluster, scenario.steps, scenario.rules) =
             (self.own.cluster.clone(), steps, self.rules.clone());
         scenario.verdicts = Table(vec![(self.era.to_string(), Verdict::default())]);
@@ -223,7 +224,7 @@ impl Subject {
             let every = Span(Micros(4_000_000_u64.checked_div(partitions.len() as u64)?));
             let first =
                 json!({ "by": workload.by, "every": every, "count": partitions.len(), "to": partitions });
-            serde_json::from_value(first).ok().map(Step::Workload)
+            from_value(&first).ok().map(Step::Workload)
         };
         self.workloads().filter_map(step).collect()
     }

@@ -3,7 +3,6 @@
 use super::incidents::Incident;
 use super::runs::{Plan, Row, measured, worst_of};
 use super::subject::Subject;
-use crate::scenarios::validate::ValidScenario;
 use crate::tools::upgrade::{
     Features, Unchanged, Upgrade, conditions_in_words, default_in_words, worse_stories_for,
 };
@@ -11,6 +10,7 @@ use kafka::config::{self, ConfigKind};
 use kafka::era::Release;
 use kafka::fixes::{Fix, Here, Side, Weight};
 use serde::Serialize;
+use simulator::scenarios::validate::ValidScenario;
 
 /// The oldest clients that Kafka 4.0 supports.
 const OLDEST_CLIENTS: Release = Release::new(2, 1, 0);

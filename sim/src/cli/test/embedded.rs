@@ -2,8 +2,8 @@
 
 use super::{Caller, Test, found, run_all};
 use crate::cli::out::Out;
-use crate::scenarios::problem::Problem;
 use clap::{Args, FromArgMatches};
+use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;

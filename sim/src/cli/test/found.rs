@@ -1,8 +1,8 @@
 //! The files that `trial test` saves for a failing seed.
 
 use super::run::Run;
-use crate::scenarios::problem::Problem;
 use crate::serve::session::Setup;
+use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

@@ -1,8 +1,8 @@
 //! The JUnit report of `trial test`, with one test case for each seed.
 
-use crate::scenarios::problem::Problem;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
+use simulator::scenarios::problem::Problem;
 use std::path::Path;
 use std::time::Duration;
 

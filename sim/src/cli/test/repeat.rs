@@ -1,13 +1,13 @@
 //! Compares two runs of one seed in virtual time, and names their first difference.
 
 use super::run::Run;
-use crate::observers::trace::layout::abbreviated;
 use crate::serve::session::Input;
 use crate::serve::session::file::SessionFile;
 use crate::serve::session::service::ServiceEvent;
-use crate::simulation::instances::InstanceId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
+use simulator::observers::trace::layout::abbreviated;
+use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 

@@ -1,19 +1,6 @@
 //! One run of `trial test`: a cluster with the user's command, and what it has shown.
 
-use crate::base::nodes::is_feeder;
 use crate::cli::served::with_service;
-use crate::observers::trace::layout::{counted, harmless};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::parse::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::RunResult;
-use crate::scenarios::source::Source;
-use crate::scenarios::step::{Service, Step};
-use crate::scenarios::text::write::write;
-use crate::scenarios::words::{Span, Table};
-use crate::search::jobs;
-use crate::search::why::causes::causes;
-use crate::search::why::failure::Failure as KafkaFailure;
 use crate::serve::chaos::{Fault, Faults, Profile};
 use crate::serve::program::{Program, last_lines};
 use crate::serve::security::Security;
@@ -25,10 +12,23 @@ use crate::serve::session::service::{Kind, ServiceFailure};
 use crate::serve::session::verdict::Verdict;
 use crate::serve::session::{Setup, Snapshot};
 use crate::serve::{self, Caveat, Clock, Command, Event, Options, Stopped};
-use crate::simulation::incidents::{Incident, What};
-use crate::simulation::instances::InstanceId;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::base::nodes::is_feeder;
+use simulator::observers::trace::layout::{counted, harmless};
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::RunResult;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::{Service, Step};
+use simulator::scenarios::text::write::write;
+use simulator::scenarios::words::{Span, Table};
+use simulator::search::jobs;
+use simulator::search::why::causes::causes;
+use simulator::search::why::failure::Failure as KafkaFailure;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::InstanceId;
 use std::ffi::OsString;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -394,7 +394,7 @@ impl Run {
             }
         }
         let (seed, release) = (self.setup.seed, self.setup.era.release.to_string());
-        let verdicts = Table(vec![(release, crate::scenarios::file::Verdict::default())]);
+        let verdicts = Table(vec![(release, simulator::scenarios::file::Verdict::default())]);
         let title = format!("The faults under which a program failed in `trial test` with seed {seed}");
         let about = vec![
             "Run this file with: trial test FILE -- COMMAND".to_owned(),

@@ -1,7 +1,6 @@
 //! The random faults that reach an application's own code: errors, evictions, fencing, transaction timeouts, and the
 //! faults of instances. Each is aimed at a request that the real clients have sent before.
 
-use crate::search::explore::draw::Draw;
 use kafka::messages::ApiKey::{
     AddOffsetsToTxn, AddPartitionsToTxn, ConsumerGroupHeartbeat, EndTxn, Fetch, Heartbeat, JoinGroup,
     OffsetCommit, Produce, ShareAcknowledge, ShareFetch, SyncGroup, TxnOffsetCommit,
@@ -9,6 +8,7 @@ use kafka::messages::ApiKey::{
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request};
 use serde_json::{Value, json};
+use simulator::search::explore::draw::Draw;
 use std::collections::BTreeSet;
 
 /// What the real clients have done so far.
@@ -225,7 +225,7 @@ pub(super) fn steps(draw: Draw, name: &str, usage: &Usage, instances: u16) -> Op
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::explore::draw::{Draws, Purpose};
+    use simulator::search::explore::draw::{Draws, Purpose};
 
     fn verbs(apis: &[ApiKey], instances: u16) -> BTreeSet<String> {
         let (usage, draws) =

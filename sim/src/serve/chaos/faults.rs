@@ -6,16 +6,16 @@
 use super::application::{self, Usage};
 use super::outages;
 use super::recovery::restart;
-use crate::scenarios::eras::has_quorum;
-use crate::scenarios::problem::{Problem, list};
-use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::draw::{Draw, Draws, Purpose};
-use crate::search::explore::profile::Profile as ClusterProfile;
 use crate::serve::Clock;
 use kafka::era::{Era, Release};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::scenarios::eras::has_quorum;
+use simulator::scenarios::problem::{Problem, list};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::draw::{Draw, Draws, Purpose};
+use simulator::search::explore::profile::Profile as ClusterProfile;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Kind {

@@ -8,12 +8,12 @@ mod recovery;
 pub(crate) use faults::{Faults, Profile};
 pub(super) use recovery::{Recovered, Recovery, Wait};
 
-use crate::scenarios::run::live::TIME_FOR_MESSAGES;
 use crate::serve::session::{Input, ListError};
 use application::Usage;
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 use serde_json::Value;
+use simulator::scenarios::run::live::TIME_FOR_MESSAGES;
 
 /// The distance between the numbers of the first faults of two series.
 const SERIES: u32 = 1 << 16;

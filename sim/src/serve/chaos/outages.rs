@@ -1,9 +1,9 @@
 //! The random faults that outlast the clients' default timeouts. They are used only in virtual time, where waiting
 //! costs almost nothing.
 
-use crate::search::explore::draw::Draw;
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::search::explore::draw::Draw;
 
 /// One fault in this many is an outage.
 const ONE_IN: u64 = 12;
@@ -38,7 +38,7 @@ pub(super) fn steps(draw: Draw, longest: Micros, brokers: &[String], instances: 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::explore::draw::{Draws, Purpose};
+    use simulator::search::explore::draw::{Draws, Purpose};
     use std::collections::BTreeSet;
 
     #[test]

@@ -1,12 +1,12 @@
 //! Ends all faults, and waits until the cluster has recovered.
 
 use super::list;
-use crate::base::nodes::{Process, Status};
-use crate::scenarios::observe::ClusterView;
 use crate::serve::session::Next;
-use crate::simulation::World;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::{Value, json};
+use simulator::base::nodes::{Process, Status};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 
 /// The seconds that the cluster has for its recovery.
 const MOST_SECONDS: u32 = 120;

@@ -1,7 +1,6 @@
 //! The directory of `--tls`: reads its certificates, or creates them with a certificate authority of its own.
 
 use super::der;
-use crate::scenarios::problem::Problem;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,
@@ -9,6 +8,7 @@ use rcgen::{
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write};

@@ -2,11 +2,11 @@
 
 use super::certificates::Certificates;
 use super::der;
-use crate::scenarios::problem::Problem;
 use crate::serve::session::Protocol;
 use kafka::config::{ClientCertificates, SecurityConfig};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{AlertDescription, Error, InvalidMessage, RootCertStore, ServerConfig, ServerConnection};
+use simulator::scenarios::problem::Problem;
 use std::path::PathBuf;
 use std::sync::Arc;
 

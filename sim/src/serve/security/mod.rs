@@ -27,11 +27,11 @@ pub(super) use listener::Listener;
 pub(crate) use users::Users;
 
 use super::session::Protocol;
-use crate::scenarios::problem::Problem;
 use certificates::Certificates;
 use kafka::config::SecurityConfig;
 use kafka::ids::BrokerId;
 use kafka::security::Mechanism;
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::Path;

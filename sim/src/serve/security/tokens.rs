@@ -51,7 +51,7 @@ pub(super) fn bearer(message: &str) -> Claim {
     let Some((identity, token)) = parts() else { return refused(None, None) };
     match claims(token).unwrap_or(Claim::InvalidToken) {
         Claim::Token { user, .. } if !identity.is_empty() && *identity != *user => {
-            let identity = crate::observers::trace::layout::abbreviated(identity, LONGEST_NAME);
+            let identity = simulator::observers::trace::layout::abbreviated(identity, LONGEST_NAME);
             let message = format!(
                 "Authentication failed: Client requested an authorization id ({identity}) that is different from the \
                  token's principal name ({user})"

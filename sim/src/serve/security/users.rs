@@ -1,8 +1,8 @@
 //! The users that can log in, with their passwords. No error message quotes a password.
 
 use super::hiding::without_words;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

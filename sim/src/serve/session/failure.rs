@@ -1,11 +1,11 @@
 //! The failure of a session that `trial shrink` keeps and `trial why` explains.
 
 use super::verdict::unknown_names;
-use crate::observers::checkers::external::{ApplicationAccount, FailOn, Origin};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::RunResult;
-use crate::search::why::failure::Failure;
 use kafka::ids::TopicPartition;
+use simulator::observers::checkers::external::{ApplicationAccount, FailOn, Origin};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::RunResult;
+use simulator::search::why::failure::Failure;
 use std::fmt;
 
 /// The property that an application violates if its group commits past a record that it has not processed.

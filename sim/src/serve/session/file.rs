@@ -3,15 +3,15 @@
 
 use super::journal::Journal;
 use super::{FailOn, Input, Setup};
-use crate::scenarios::eras;
-use crate::scenarios::given::Given;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{SESSION_MAGIC, Source};
-use crate::simulation::resets::MOST_RESETS;
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
+use simulator::scenarios::eras;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::{SESSION_MAGIC, Source};
+use simulator::simulation::resets::MOST_RESETS;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::Path;

@@ -4,14 +4,14 @@
 //! A heartbeat of the consumer protocol can change a member's epoch and assignment, which its client would not learn.
 //! So the coordinator only renews the session of such a member.
 
-use crate::base::nodes::Status;
-use crate::engine::kernel::ExternalEvent;
-use crate::simulation::World;
 use kafka::command::NodeCommand;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::heartbeat::HeartbeatRequest;
 use kafka::messages::{ApiKey, Request};
 use kafka::time::{Micros, Time};
+use simulator::base::nodes::Status;
+use simulator::engine::kernel::ExternalEvent;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

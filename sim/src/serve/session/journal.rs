@@ -2,10 +2,10 @@
 
 use super::record::Writer;
 use super::{Input, Inspection, Next, Observed, Output, Outside, Setup, Snapshot};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use kafka::time::Time;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::collections::BTreeSet;
 
 /// Everything that determines a session.

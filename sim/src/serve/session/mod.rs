@@ -24,20 +24,10 @@ pub(crate) mod story;
 pub(crate) mod verdict;
 pub(crate) mod why;
 
-pub(crate) use crate::scenarios::run::live::{Inspection, ListError};
 pub(crate) use logins::{Login, Protocol};
+pub(crate) use simulator::scenarios::run::live::{Inspection, ListError};
 pub(crate) use verdict::{FailOn, RecordId};
 
-use crate::scenarios::given::Given;
-use crate::scenarios::parse::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::RunResult;
-use crate::scenarios::run::live::run_live;
-use crate::scenarios::source::Source;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::{ValidScenario, validate_served};
-use crate::simulation::World;
-use crate::simulation::instances::{InstanceId, Order};
 use bytes::Bytes;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, ConnectionId};
@@ -46,6 +36,16 @@ use kafka::messages::sasl_authenticate::Progress;
 use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time};
 use kafka::wire::Address;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::RunResult;
+use simulator::scenarios::run::live::run_live;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::{ValidScenario, validate_served};
+use simulator::simulation::World;
+use simulator::simulation::instances::{InstanceId, Order};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

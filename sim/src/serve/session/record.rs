@@ -5,10 +5,10 @@
 
 use super::file::{self, Entry, HEADER, Hashes};
 use super::{Inspection, Next, Observed, Output, Outside, Setup, Snapshot};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use kafka::time::{Micros, Time};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -4,11 +4,11 @@ use super::file::{Ending, Hashes, Recorded};
 use super::journal::{Observer, Player};
 use super::record::ResponseHash;
 use super::{Inspection, Next, Observed, Output, Outside, Snapshot};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use kafka::time::Time;
 use serde::Serialize;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::fmt;
 
 /// The outcome of a replay.

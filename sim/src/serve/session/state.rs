@@ -1,12 +1,12 @@
 //! The state of a session's cluster as JSON, for `GET /state`.
 
-use crate::base::groups::GroupView;
-use crate::base::nodes::Status;
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use kafka::broker::replica::view::ReplicaView;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::{Value, json};
+use simulator::base::groups::GroupView;
+use simulator::base::nodes::Status;
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 
 /// Returns the brokers, partitions, groups and real clients of the cluster.

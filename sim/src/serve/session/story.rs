@@ -3,12 +3,12 @@
 use super::Snapshot;
 use super::journal::Journal;
 use super::verdict::Verdict;
-use crate::observers::trace::Zoom;
-use crate::observers::trace::layout::harmless_page;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::simulation::World;
 use crate::tools::view::{self, ViewModel};
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::layout::harmless_page;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::simulation::World;
 
 /// Returns the story of a session, followed by its verdict.
 pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {

@@ -3,23 +3,23 @@
 
 mod summary;
 
-pub(crate) use crate::observers::checkers::external::{FailOn, RecordId};
+pub(crate) use simulator::observers::checkers::external::{FailOn, RecordId};
 
 use super::Snapshot;
 use super::service::ServiceVerdict;
-use crate::observers::checkers::Violation;
-use crate::observers::checkers::audit::{AuditedRecord, RecordFate};
-use crate::observers::checkers::external::{
-    ApplicationAccount, ApplicationLoss, Judgement, RecordList, Skipped,
-};
-use crate::observers::checkers::ledger::Outcome;
-use crate::observers::checkers::share::account::ShareAccount;
-use crate::observers::trace::layout::few;
-use crate::observers::trace::share_lines;
-use crate::scenarios::problem::near;
-use crate::scenarios::run::RunResult;
 use kafka::ids::Offset;
 use serde::Serialize;
+use simulator::observers::checkers::Violation;
+use simulator::observers::checkers::audit::{AuditedRecord, RecordFate};
+use simulator::observers::checkers::external::{
+    ApplicationAccount, ApplicationLoss, Judgement, RecordList, Skipped,
+};
+use simulator::observers::checkers::ledger::Outcome;
+use simulator::observers::checkers::share::account::ShareAccount;
+use simulator::observers::trace::layout::few;
+use simulator::observers::trace::share_lines;
+use simulator::scenarios::problem::near;
+use simulator::scenarios::run::RunResult;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most entries of one list in the JSON form. Each list has a count beside it, which has no limit.

@@ -1,6 +1,6 @@
 //! Turns what an instance prints into lines for the story. A program may print without limit, so only some are kept.
 
-use crate::observers::trace::layout::counted;
+use simulator::observers::trace::layout::counted;
 use supervisor::Time;
 
 /// The most bytes of one line.

@@ -1,10 +1,10 @@
 //! Finds out why retention or the log cleaner removed a record, by repeating the event on a copy of the cluster.
 
-use crate::observers::trace::entry::Entry;
-use crate::observers::trace::recorder::Recorder;
-use crate::simulation::World;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::{self, CleanerStep};
+use simulator::observers::trace::entry::Entry;
+use simulator::observers::trace::recorder::Recorder;
+use simulator::simulation::World;
 
 /// The removal of the record that `trial follow` traces from one replica's log.
 pub(super) struct Removal {

@@ -15,13 +15,6 @@ mod producer;
 mod replica;
 mod tracker;
 
-use crate::base::record_name::RecordName;
-use crate::observers::trace::layout::{few, harmless};
-use crate::observers::trace::share_lines;
-use crate::scenarios::problem::{Problem, near};
-use crate::scenarios::run::{RunResult, run_watched};
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use crate::tools::inspect::segment_file::records;
 use kafka::command::SendId;
 use kafka::era::Era;
@@ -30,6 +23,13 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::records::Record;
 use kafka::time::Time;
 use serde_json::Value;
+use simulator::base::record_name::RecordName;
+use simulator::observers::trace::layout::{few, harmless};
+use simulator::observers::trace::share_lines;
+use simulator::scenarios::problem::{Problem, near};
+use simulator::scenarios::run::{RunResult, run_watched};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::collections::BTreeSet;
 use tracker::Tracker;
 
@@ -208,7 +208,7 @@ fn unknown(name: &str, tracker: &Tracker, lists: &[Vec<String>], world: &World) 
                 problem.help(format!("expected an offset from 0 to {last_offset}", last_offset = end.0 - 1))
             }
             None => {
-                let own = known.iter().filter(|known| crate::observers::timeline::is_own(**known));
+                let own = known.iter().filter(|known| simulator::observers::timeline::is_own(**known));
                 let known: Vec<String> = own.map(ToString::to_string).collect();
                 problem.near_or_list(&partition.to_string(), known.iter().map(String::as_str))
             }

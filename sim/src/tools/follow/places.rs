@@ -2,8 +2,6 @@
 
 use super::Append;
 use super::tracker::Tracker;
-use crate::engine::disk::SimDisk;
-use crate::simulation::World;
 use crate::tools::inspect::listing::checkpointed;
 use crate::tools::inspect::segment_file::{SegmentName, batches, partition_of};
 use kafka::broker::replica::view::Role;
@@ -11,6 +9,8 @@ use kafka::ids::NodeId;
 use kafka::log::inspect;
 use kafka::log::log_manager::LOG_START_OFFSETS;
 use serde::Serialize;
+use simulator::engine::disk::SimDisk;
+use simulator::simulation::World;
 
 /// A file that contains the record at the end of the run.
 #[derive(Serialize)]

@@ -2,12 +2,6 @@
 
 use super::tracker::Tracker;
 use super::{Event, Target};
-use crate::engine::kernel::Pending;
-use crate::engine::net::Packet;
-use crate::observers::checkers::ledger::{Outcome, acks_name};
-use crate::observers::trace::entry::Entry;
-use crate::observers::trace::layout::counted;
-use crate::simulation::World;
 use crate::tools::inspect::segment_file::records;
 use kafka::command::SendId;
 use kafka::ids::{CallId, ConnectionId, NodeId, TopicPartition};
@@ -15,6 +9,12 @@ use kafka::log::batch::RecordBatch;
 use kafka::messages::{Request, Response};
 use kafka::note::value::Value;
 use kafka::time::Time;
+use simulator::engine::kernel::Pending;
+use simulator::engine::net::Packet;
+use simulator::observers::checkers::ledger::{Outcome, acks_name};
+use simulator::observers::trace::entry::Entry;
+use simulator::observers::trace::layout::counted;
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// After each event, the latest entries of the story are searched for a retry or a duplicate of the traced record. This

@@ -4,8 +4,6 @@
 use super::causes::Removal;
 use super::places::{files_with, is_live_segment};
 use super::{Append, Event};
-use crate::engine::disk::SimDisk;
-use crate::simulation::World;
 use crate::tools::inspect::segment_file::batch_at;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{NodeId, Offset};
@@ -13,6 +11,8 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::PartitionLog;
 use kafka::log::segment;
 use kafka::time::Time;
+use simulator::engine::disk::SimDisk;
+use simulator::simulation::World;
 
 /// A record batch from a broker's log, with the file and byte position at which it is stored.
 pub(super) struct Stored {
@@ -61,7 +61,7 @@ impl Observation<'_> {
     /// check of the traced record.
     fn has_happened(&self, kind: &str) -> bool {
         let lines = self.world.recorder.entries().iter().rev().filter_map(|entry| match entry {
-            crate::observers::trace::entry::Entry::Line(line) => Some(line),
+            simulator::observers::trace::entry::Entry::Line(line) => Some(line),
             _ => None,
         });
         let mut new = lines.take_while(|line| line.until.0 >= self.previous_event);

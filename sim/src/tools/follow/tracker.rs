@@ -4,10 +4,6 @@
 use super::causes::Removal;
 use super::replica::{Observation, Replica, locate};
 use super::{Append, Event, Target};
-use crate::engine::kernel::changes::LooksAt;
-use crate::observers::trace::layout::counted;
-use crate::observers::trace::names::marker;
-use crate::simulation::World;
 use crate::tools::inspect::offsets;
 use crate::tools::inspect::segment_file::{describe, records};
 use crate::tools::inspect::snapshot::fault_time;
@@ -17,6 +13,10 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{Record, TRANSACTIONAL};
 use kafka::time::Time;
+use simulator::engine::kernel::changes::LooksAt;
+use simulator::observers::trace::layout::counted;
+use simulator::observers::trace::names::marker;
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// `trial follow` traces the records that have a given value. If leaders append more records with that value than this

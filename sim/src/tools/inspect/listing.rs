@@ -2,11 +2,6 @@
 
 use super::offsets;
 use super::segment_file::{SegmentName, batches, partition_of, records};
-use crate::engine::disk::SimDisk;
-use crate::engine::disk::listing::FileState;
-use crate::observers::trace::layout::counted;
-use crate::observers::trace::names::marker;
-use crate::simulation::World;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::checkpoint::read_offsets;
 use kafka::log::index::{OFFSET_ENTRY, TIME_ENTRY};
@@ -14,6 +9,11 @@ use kafka::log::log_manager::{CLEANER_OFFSETS, LOG_START_OFFSETS};
 use kafka::log::records::DELETE_HORIZON;
 use kafka::time::{Time, Timestamp};
 use serde::Serialize;
+use simulator::engine::disk::SimDisk;
+use simulator::engine::disk::listing::FileState;
+use simulator::observers::trace::layout::counted;
+use simulator::observers::trace::names::marker;
+use simulator::simulation::World;
 
 /// The size in bytes of one or more files. `size` is the sum of the bytes on the disk (`flushed`) and the bytes that
 /// are only in the `page_cache`.

@@ -1,8 +1,8 @@
 //! Describes the log directories of a broker (`log.dirs`): how much space each uses, and whether it works.
 
-use crate::simulation::World;
 use kafka::ids::NodeId;
 use serde::Serialize;
+use simulator::simulation::World;
 use std::collections::BTreeSet;
 
 /// One log directory of a broker.

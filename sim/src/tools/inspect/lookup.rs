@@ -4,8 +4,6 @@
 use super::listing::{Directory, File};
 use super::offsets;
 use super::segment_file::{batches, describe, records};
-use crate::engine::disk::SimDisk;
-use crate::observers::trace::layout::counted;
 use kafka::ids::Offset;
 use kafka::log::batch::RecordBatch;
 use kafka::log::index::{OFFSET_ENTRY, TIME_ENTRY};
@@ -13,6 +11,8 @@ use kafka::log::inspect;
 use kafka::log::records::Record;
 use kafka::log::segment;
 use serde::Serialize;
+use simulator::engine::disk::SimDisk;
+use simulator::observers::trace::layout::counted;
 
 /// One step of looking up an offset or a timestamp in a partition's files.
 #[derive(Serialize)]

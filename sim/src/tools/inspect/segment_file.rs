@@ -1,12 +1,12 @@
 //! Decodes the names and the batches of segment files on a simulated disk.
 
-use crate::base::record_name::RecordName;
-use crate::engine::disk::SimDisk;
-use crate::observers::trace::names::marker;
 use kafka::disk::HEADER_LENGTH;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::records::Record;
+use simulator::base::record_name::RecordName;
+use simulator::engine::disk::SimDisk;
+use simulator::observers::trace::names::marker;
 
 /// The name of a file that belongs to a segment, such as `00000000000000000007.log.deleted`.
 pub(crate) struct SegmentName<'a> {

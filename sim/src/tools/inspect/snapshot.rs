@@ -8,14 +8,14 @@
 //! - A fault was injected between the first copy and the requested time.
 //! - The node used no CPU time between the two copies, or it started a new process between them.
 
-use crate::observers::trace::entry::Entry;
-use crate::observers::trace::kept::Source;
-use crate::scenarios::run::{Aborted, RunResult, run_watched};
-use crate::scenarios::validate::ValidScenario;
-use crate::simulation::World;
 use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::time::Time;
+use simulator::observers::trace::entry::Entry;
+use simulator::observers::trace::kept::Source;
+use simulator::scenarios::run::{Aborted, RunResult, run_watched};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 
 /// The state of the simulated cluster at a requested time `at`, stored as two copies of the cluster. `before` is taken
 /// after the last event that a node handles up to that time. `after` is taken after the next event that a node handles.

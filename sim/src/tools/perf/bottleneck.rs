@@ -11,8 +11,8 @@
 use super::costs::compression_cost;
 use super::network_thread::Connection;
 use super::setup::ValidTest;
-use crate::engine::load::{PoolUsage, ResourceUsage, Usage};
 use kafka::time::Micros;
+use simulator::engine::load::{PoolUsage, ResourceUsage, Usage};
 
 /// The utilization, in percent, from which a resource counts as saturated.
 const SATURATED: u64 = 85;

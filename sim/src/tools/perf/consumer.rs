@@ -3,13 +3,13 @@
 use super::costs::ClientCosts;
 use super::cpu::Cpu;
 use super::network_thread::{Event, NetworkThread};
-use crate::base::nodes::ProcessInput;
 use kafka::command::{Delivery, MemberCommand, NodeCommand};
 use kafka::consumer::Consumer;
 use kafka::consumer::rebalance_event::RebalanceEvent;
 use kafka::ids::Topic;
 use kafka::node::{Effect, Env, Input, Node};
 use kafka::time::Time;
+use simulator::base::nodes::ProcessInput;
 
 /// A process that runs the consumer test. It delivers [`Delivery::Done`] when it has its partitions, and again when it
 /// has received enough records.

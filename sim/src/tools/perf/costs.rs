@@ -1,8 +1,8 @@
 //! The CPU time that clients and brokers need in a performance test. `docs/internals/calibration.md` says which values
 //! were calibrated on a real broker and which are estimates.
 
-use crate::engine::load::{Cost, Costs};
 use kafka::log::compression::CompressionType;
+use simulator::engine::load::{Cost, Costs};
 
 /// The speed of a CPU, in thousandths of the speed of the CPU on which the costs were measured.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

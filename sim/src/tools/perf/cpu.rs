@@ -1,7 +1,7 @@
 //! The CPU of a client's machine, which runs the application thread and the network thread.
 
-use crate::engine::load::Resource;
 use kafka::time::{Micros, Time};
+use simulator::engine::load::Resource;
 
 /// A thread of a client.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -1,18 +1,18 @@
 //! Takes the cluster, one topic and its clients from a user's scenario file.
 
 use super::setup::Test;
-use crate::scenarios::cluster::ControllerKind;
-use crate::scenarios::eras::has_quorum;
-use crate::scenarios::given::Given;
-use crate::scenarios::names::ClientKind;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::first_era;
-use crate::scenarios::run::own_applications::OwnApplications;
-use crate::scenarios::settings::{of_broker, pairs};
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
+use simulator::scenarios::cluster::ControllerKind;
+use simulator::scenarios::eras::has_quorum;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::names::ClientKind;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::first_era;
+use simulator::scenarios::run::own_applications::OwnApplications;
+use simulator::scenarios::settings::{of_broker, pairs};
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
 
 /// Broker settings that would not apply to the test's brokers or topic.
 const NOT_OF_BROKERS: [&str; 5] =

@@ -2,7 +2,7 @@
 //!
 //! 1. [`file`](mod@file) can fill a test from a scenario file, and [`setup`] validates it.
 //!    Its cluster starts like that of a scenario, but without checkers.
-//! 2. [`mod@run`] runs the test. The brokers have the threads and machines of [`crate::engine::load`].
+//! 2. [`mod@run`] runs the test. The brokers have the threads and machines of [`simulator::engine::load`].
 //! 3. [`producer`] and [`consumer`] are the applications of Kafka's tools. They wrap the simulated Kafka clients, and
 //!    add the CPU time of the client's machine ([`network_thread`], [`cpu`], [`costs`]).
 //! 4. [`bottleneck`] finds what limits the throughput, and [`restart`] measures failover and start-up times.

@@ -5,9 +5,6 @@
 
 use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
-use crate::base::nodes::ProcessInput;
-use crate::engine::disk::blank;
-use crate::engine::load::{Size, request_size};
 use kafka::command::{Delivery, NodeCommand};
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, NodeId};
@@ -16,6 +13,9 @@ use kafka::log::records::seal;
 use kafka::messages::{Request, Response};
 use kafka::node::{Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
+use simulator::base::nodes::ProcessInput;
+use simulator::engine::disk::blank;
+use simulator::engine::load::{Size, request_size};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The bytes that a connection holds before a write blocks: Kafka's default `send.buffer.bytes` and

@@ -8,7 +8,6 @@ use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
 use super::latency::Latencies;
 use super::network_thread::{Event, NetworkThread};
-use crate::base::nodes::ProcessInput;
 use bytes::Bytes;
 use kafka::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId};
 use kafka::ids::Topic;
@@ -17,6 +16,7 @@ use kafka::producer::Producer;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
+use simulator::base::nodes::ProcessInput;
 use std::collections::BTreeMap;
 
 /// The CPU time for which the application generates records before it passes them on, in nanoseconds.

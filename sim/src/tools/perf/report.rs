@@ -5,11 +5,11 @@ use super::network_thread::Connection;
 use super::restart::Restarts;
 use super::run::{Report, STALL_TIMEOUT};
 use super::setup::Test;
-use crate::observers::trace::duration::brief;
-use crate::observers::trace::layout::{counted, page, table, wrapped};
-use crate::scenarios::words::{Bandwidth, ByteSize, Span};
 use kafka::time::{Micros, Timestamp};
 use serde_json::{Value, json};
+use simulator::observers::trace::duration::brief;
+use simulator::observers::trace::layout::{counted, page, table, wrapped};
+use simulator::scenarios::words::{Bandwidth, ByteSize, Span};
 use std::collections::BTreeMap;
 
 /// The sentence that ends every output.
@@ -91,9 +91,9 @@ fn heading(test: &Test) -> String {
             counted(test.producers, "producer", "producers")
         },
         counted(machine.cores.into(), "core", "cores"),
-        Bandwidth(machine.disk),
-        Bandwidth(machine.network),
-        ByteSize(machine.page_cache),
+        Bandwidth::new(machine.disk),
+        Bandwidth::new(machine.network),
+        ByteSize::new(machine.page_cache),
         Span(test.latency),
     )
 }
@@ -225,7 +225,7 @@ impl Report {
                  test is limited to {} for each broker.",
                 broker.dirty_bytes / 1_000_000,
                 broker.name,
-                Bandwidth(test.machine.disk)
+                Bandwidth::new(test.machine.disk)
             )
         })
     }

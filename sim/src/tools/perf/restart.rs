@@ -1,13 +1,13 @@
 //! Measures how long a broker's failover, shutdown and start-up take. All of them grow with the number of partitions.
 
 use super::setup::TOPIC;
-use crate::base::nodes::Status;
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::command::NodeCommand;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
+use simulator::base::nodes::Status;
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 
 /// The simulated time after which a measurement is given up.
 const TIMEOUT: Micros = Micros(3_600_000_000);

@@ -2,16 +2,6 @@
 
 use super::costs::{CpuSpeed, broker_costs};
 use super::network_thread::MEMORY_PER_BATCH;
-use crate::engine::load::MachineSpec;
-use crate::scenarios::cluster::{ClientSpec, ControllerKind};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::given::Given;
-use crate::scenarios::parse::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::settings::{of_broker, pairs};
-use crate::scenarios::source::Source;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Setting, Span, Table};
 use kafka::config::{BrokerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -19,6 +9,16 @@ use kafka::log::batch::MessageFormat;
 use kafka::log::compression::CompressionType;
 use kafka::time::Micros;
 use serde_json::json;
+use simulator::engine::load::MachineSpec;
+use simulator::scenarios::cluster::{ClientSpec, ControllerKind};
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::settings::{of_broker, pairs};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::{Setting, Span, Table};
 
 /// The name of the topic of every test.
 pub(super) const TOPIC: &str = "perf";

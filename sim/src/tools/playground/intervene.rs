@@ -4,15 +4,15 @@
 //! scenario file that names its release and seed, and expects the verdict that it has.
 
 use super::Subject;
-use crate::scenarios::file::{Phases, Scenario};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::stepper::Stepper;
-use crate::scenarios::run::{Budget, first_era, run, seed_of};
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Span, Table};
-use crate::scenarios::write::write;
 use kafka::time::{Micros, Time};
+use simulator::scenarios::file::{Phases, Scenario};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::stepper::Stepper;
+use simulator::scenarios::run::{Budget, first_era, run, seed_of};
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::{Span, Table};
+use simulator::scenarios::write::write;
 use std::sync::Arc;
 
 /// How long the scenario runs after the click.

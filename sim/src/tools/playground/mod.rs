@@ -12,21 +12,6 @@ mod subject;
 
 pub use subject::Subject;
 
-use crate::observers::trace::Zoom;
-use crate::scenarios::builtin;
-use crate::scenarios::eras::can_run;
-use crate::scenarios::file::schema;
-use crate::scenarios::find::Story;
-use crate::scenarios::matrix::demanded;
-use crate::scenarios::matrix_data::matrix_json;
-use crate::scenarios::parse::read_text;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::report;
-use crate::scenarios::run::{RunResult, first_era, run, run_kept};
-use crate::scenarios::source::Source;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::search::explore::profile::Profile;
 use crate::tools::view::{ViewModel, page, trace};
 use kafka::config::{ConfigKind, Definition, has_an_effect};
 use kafka::era::Era;
@@ -34,6 +19,21 @@ use kafka::rules::Rules;
 use kafka::time::Time;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::builtin;
+use simulator::scenarios::eras::can_run;
+use simulator::scenarios::file::schema;
+use simulator::scenarios::find::Story;
+use simulator::scenarios::matrix::demanded;
+use simulator::scenarios::matrix_data::matrix_json;
+use simulator::scenarios::parse::read_text;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{RunResult, first_era, run, run_kept};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::profile::Profile;
 
 /// A callback through which a long-running playground request reports its progress and partial results. The callback
 /// returns false to cancel the request.

@@ -4,8 +4,8 @@ use super::facts::{self, NOTHING};
 use super::groups;
 use super::operation::Operation;
 use super::reader::At;
-use crate::scenarios::source::Found;
 use kafka::ids::Offset;
+use simulator::scenarios::source::Found;
 
 /// Returns the result that an operation had on the real cluster, if the recording includes it.
 pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> Result<Option<String>, Found> {

@@ -14,10 +14,10 @@
 use super::facts::About;
 use super::observe::checkpointed_high_watermarks;
 use super::play::{Player, QUIET};
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Offset, TopicPartition};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 
 /// Checkpointed high watermarks, by partition and broker id.

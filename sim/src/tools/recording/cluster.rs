@@ -6,13 +6,13 @@ use super::groups;
 use super::operation::Operation;
 use super::operation_transactions::TransactionOperation;
 use super::play_transactions::ISOLATION_LEVELS;
-use crate::base::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
 use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::metadata::features::{self, Levels};
 use kafka::metadata::version::MetadataVersion;
 use kafka::time::{Micros, Time};
+use simulator::base::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
 use std::collections::BTreeMap;
 
 /// The simulated network latency for replaying the recording of a real ZooKeeper cluster. The real clusters ran on the

@@ -18,12 +18,12 @@ use super::play_transactions::first_controllers;
 use super::race::{self, Race};
 use super::then::{Kind, Seen, Whole};
 use super::{answers, missing, observe};
-use crate::observers::trace::recorder::Recorder;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Path;
-use crate::simulation::World;
 use kafka::ids::TopicPartition;
+use simulator::observers::trace::recorder::Recorder;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Path;
+use simulator::simulation::World;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
@@ -88,7 +88,7 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
     if needs.is_some() {
         return Comparison { equal: 0, forced: Vec::new(), difference: None, needs };
     }
-    crate::engine::kernel::host::host(0, || {
+    simulator::engine::kernel::host::host(0, || {
         let candidates = first_controllers(recording);
         let budget = budget.div_ceil(candidates.len() as u32);
         let work = WORK / candidates.len() as u64;
@@ -133,7 +133,7 @@ pub struct Shown {
 
 /// Replays a recording of a real cluster with default timing, without comparing, and returns the state after each step.
 pub fn show(recording: &Recording) -> Vec<Shown> {
-    crate::engine::kernel::host::host(0, || {
+    simulator::engine::kernel::host::host(0, || {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
         let mut all = Vec::new();
         for step in &recording.steps {
@@ -168,7 +168,7 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
             "the recording {file} cannot be replayed: it needs {missing_feature}, which Trial lacks"
         )));
     }
-    Ok(crate::engine::kernel::host::host(0, || {
+    Ok(simulator::engine::kernel::host::host(0, || {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
         player.world.recorder = Recorder::new(true);
         player.world.keep_moments();

@@ -8,14 +8,14 @@ use super::file::Recording;
 use super::operation::Operation;
 use super::play::Player;
 use super::reader::At;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::source::Found;
-use crate::simulation::World;
 use kafka::command::{MemberCommand, NodeCommand};
 use kafka::consumer::application::{Commits, Processing};
 use kafka::group::metadata::GroupState;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::source::Found;
+use simulator::simulation::World;
 
 /// How long the simulator waits for a consumer to finish closing. The simulator also waits this long for offset commits
 /// before it describes a consumer group.

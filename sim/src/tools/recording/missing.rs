@@ -22,7 +22,7 @@ pub(super) fn part(recording: &Recording) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::source::Source;
+    use simulator::scenarios::source::Source;
 
     #[test]
     fn auto_join_is_needed_only_after_a_voter_is_removed() {

@@ -3,9 +3,6 @@
 use super::answers;
 use super::facts::{self, About, Facts, NOTHING};
 use super::observe_quorum;
-use crate::base::nodes::Status;
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use kafka::disk::Disk;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -15,6 +12,9 @@ use kafka::messages::ApiKey;
 use kafka::messages::metadata::{MetadataRequest, PartitionMetadata};
 use kafka::messages::offsets_for_leader_epoch::{EpochQuestion, OffsetsForLeaderEpochResponse};
 use kafka::zookeeper::znode::ZnodeData;
+use simulator::base::nodes::Status;
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 
 /// The text that is put before the description of a partition if the running brokers return different metadata for that

@@ -4,9 +4,6 @@ use super::answers;
 use super::facts::{About, Facts, NOTHING};
 use super::metadata_log;
 use super::then_quorum::{self, Agreed};
-use crate::base::nodes::Status;
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition, ZkVersion};
 use kafka::log::batch::RecordBatch;
 use kafka::log::inspect;
@@ -15,6 +12,9 @@ use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::metadata::image::{MetadataImage, PartitionRegistration};
 use kafka::raft::metadata_log::MetadataLog;
 use kafka::raft::quorum_state::Election;
+use simulator::base::nodes::Status;
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 
 /// A snapshot of a simulated KRaft cluster's active controller, partition epochs, unfenced brokers and replica offsets.
 /// Successive snapshots are compared to detect whether the cluster is still changing.

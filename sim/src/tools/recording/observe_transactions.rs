@@ -2,8 +2,6 @@
 
 use super::then_transactions::committed_offset;
 use super::transaction_facts::{AbortedShown, BatchShown, Holds, PartitionShown, Shown, StateShown};
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
 use bytes::Bytes;
 use kafka::disk::Disk;
 use kafka::group::OFFSETS_TOPIC;
@@ -16,6 +14,8 @@ use kafka::log::transaction_index::{self, IndexedAbort};
 use kafka::messages::schema::{Malformed, Reader};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::{TransactionLogValue, read_key};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
 
 /// The end offsets that `__transaction_state` and `__consumer_offsets` had when the cluster state was last read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

@@ -9,13 +9,13 @@ use super::facts::NOTHING;
 use super::file::setting;
 use super::operation_transactions::{self, TransactionOperation};
 use super::reader::At;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
 use kafka::config::ProducerConfig;
 use kafka::era::Era;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
 use serde_json::Value;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::{Found, Path};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 

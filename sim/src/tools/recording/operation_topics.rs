@@ -4,9 +4,9 @@
 use super::file::setting;
 use super::operation::{Operation, Reader};
 use super::reader::At;
-use crate::scenarios::source::{Found, Path};
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
+use simulator::scenarios::source::{Found, Path};
 use std::collections::BTreeMap;
 
 impl Reader<'_> {

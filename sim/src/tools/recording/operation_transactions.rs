@@ -3,11 +3,11 @@
 use super::file::setting;
 use super::operation::{Done, Operation, Reader};
 use super::reader::At;
-use crate::scenarios::source::Found;
 use kafka::command::TransactionCall;
 use kafka::config::ProducerConfig;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
+use simulator::scenarios::source::Found;
 
 /// An operation recorded on a real cluster that runs transactions: a call to a producer, or holding back or releasing
 /// the WriteTxnMarkers requests of coordinators.

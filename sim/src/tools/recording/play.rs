@@ -18,15 +18,15 @@ use super::operation::Operation;
 use super::play_transactions::TransactionReplayState;
 use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER, Slow, has_delayed_effects};
 use super::{observe, observe_quorum};
-use crate::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Side};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::run::exceptions;
-use crate::simulation::{RunOptions, World};
 use kafka::command::{ClientError, Delivery, NodeCommand, OperatorError, Placement};
 use kafka::ids::{BrokerId, NodeId, Offset};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
+use simulator::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Side};
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::run::exceptions;
+use simulator::simulation::{RunOptions, World};
 
 /// How long a cluster's state must stay unchanged to count as stable. The script that recorded the real cluster used
 /// the same duration.

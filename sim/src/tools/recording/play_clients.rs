@@ -3,13 +3,13 @@
 
 use super::cluster::producer_name;
 use super::play::{PATIENCE, Player};
-use crate::base::nodes::Process;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::run::exceptions;
 use bytes::Bytes;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, SendId, StartAt};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
+use simulator::base::nodes::Process;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::run::exceptions;
 use std::sync::Arc;
 
 impl Player<'_> {

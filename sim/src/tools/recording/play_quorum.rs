@@ -16,13 +16,13 @@ use super::operation::Operation;
 use super::play::{CHECK_INTERVAL, PATIENCE, Player, QUIET};
 use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER};
 use super::race_quorum::may_be_awaited;
-use crate::base::nodes::{Process, Status};
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::{RunOptions, World};
 use kafka::admin::Operator;
 use kafka::command::NodeCommand;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
+use simulator::base::nodes::{Process, Status};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::{RunOptions, World};
 
 /// How long the simulator waits for the KRaft controller's periodic check for unclean leader elections. The script that
 /// recorded the real cluster waited at most this long.

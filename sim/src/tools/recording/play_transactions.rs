@@ -18,13 +18,6 @@ use super::play::{PATIENCE, Player, QUIET};
 use super::race::{BUSIER, Race, ReadTime, SLOWER, has_delayed_effects};
 use super::transaction_facts::{Baselines, ReaderShown};
 use super::{observe, observe_quorum};
-use crate::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
-use crate::base::nodes::{Process, Status};
-use crate::engine::net::connection::Direction;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::run::exceptions;
-use crate::scenarios::run::internal_topics::{InternalTopic, of_groups, of_transactions};
-use crate::simulation::World;
 use bytes::Bytes;
 use kafka::command::{
     Delivery, NodeCommand, Placement, ProducerRecord, SendId, StartAt, TransactionCall, TransactionCommand,
@@ -37,6 +30,13 @@ use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use kafka::time::Micros;
 use kafka::zookeeper::znode::ReplicaAssignment;
+use simulator::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
+use simulator::base::nodes::{Process, Status};
+use simulator::engine::net::connection::Direction;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::run::exceptions;
+use simulator::scenarios::run::internal_topics::{InternalTopic, of_groups, of_transactions};
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The isolation levels with which consumers read all partitions after each replayed step of a real cluster's

@@ -1,9 +1,9 @@
 //! Reads JSON values together with their paths, so that every error can point to its location in the file.
 
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
 use kafka::ids::TopicPartition;
 use serde_json::{Map, Value};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::{Found, Path};
 
 /// A JSON value and its path in the file.
 #[derive(Clone)]
@@ -149,7 +149,7 @@ impl<'a> At<'a> {
         }
         let text = self.text()?;
         let controller = text.strip_prefix("controller-").and_then(|id| id.parse().ok());
-        let found = crate::scenarios::cluster::broker_id(text).or(controller);
+        let found = simulator::scenarios::cluster::broker_id(text).or(controller);
         found.ok_or_else(|| self.bad(format!("`{text}` is not a broker; expected a name such as `broker-1`")))
     }
 

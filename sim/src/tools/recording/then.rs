@@ -3,8 +3,8 @@
 use super::facts::{self, About, Facts, NOTHING};
 use super::reader::At;
 use super::then_quorum;
-use crate::scenarios::source::{Found, Path};
 use kafka::ids::{Topic, TopicPartition};
+use simulator::scenarios::source::{Found, Path};
 use std::collections::BTreeMap;
 
 /// The state of a real cluster at one observation, and the location of each value in the recording file.

@@ -9,7 +9,7 @@ use super::facts::{self, About, NOTHING};
 use super::metadata_log::Appended;
 use super::reader::At;
 use super::then::{self, Kind, Seen, Whole};
-use crate::scenarios::source::Found;
+use simulator::scenarios::source::Found;
 
 /// Parses the KRaft-only fields of `then`, such as the broker registrations. In a recording of a real cluster, `then`
 /// is the cluster state that was observed after a step.

@@ -7,7 +7,7 @@ use super::then::{Seen, sorted};
 use super::transaction_facts::{
     AbortedShown, Baselines, BatchShown, Holds, PartitionShown, ReaderShown, Shown, StateShown,
 };
-use crate::scenarios::source::Found;
+use simulator::scenarios::source::Found;
 use std::collections::BTreeMap;
 
 /// Parses the `then` key of a step in a recording of transactions on a real cluster. That key holds the cluster state
@@ -223,10 +223,10 @@ fn committed(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenarios::source::Source;
     use crate::tools::recording::facts::About;
     use crate::tools::recording::file::Recording;
     use kafka::ids::TopicPartition;
+    use simulator::scenarios::source::Source;
 
     const RECORDING: &str = r#"{"kafka": "3.9.2", "mode": "KRaft, controllers [100]", "client": "kafka-clients 3.9.2", "brokers": [1, 2],
       "settings": {}, "features": null, "start": {"transactionCoordinator": 1, "groupCoordinator": 2}, "steps": [

@@ -1,13 +1,13 @@
 //! The optional features of Kafka that a scenario uses. A report on the user's file leaves out the others.
 
-use crate::scenarios::client_settings;
-use crate::scenarios::eras::{has_quorum, of_node};
-use crate::scenarios::run::first_era;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Setting, Table};
 use kafka::config::ProducerConfig;
 use kafka::fixes::{Fix, Here, WhyNot};
 use kafka::messages::produce::Acks;
+use simulator::scenarios::client_settings;
+use simulator::scenarios::eras::{has_quorum, of_node};
+use simulator::scenarios::run::first_era;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::{Setting, Table};
 
 /// The features that a scenario uses in its first release.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -2,11 +2,11 @@
 
 use super::worse::Worse;
 use super::{Decision, Seen, Setting, Upgrade, conditions_in_words};
-use crate::observers::trace::layout::{page, wrapped};
 use kafka::config::{ConfigKind, DefaultValue};
 use kafka::era::Release;
 use kafka::fixes::{Fix, Here, Side, Weight, WhyNot};
 use serde_json::{Value as Json, json};
+use simulator::observers::trace::layout::{page, wrapped};
 use std::collections::BTreeMap;
 
 type Stories = BTreeMap<&'static str, Seen>;

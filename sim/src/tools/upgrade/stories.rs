@@ -11,17 +11,17 @@
 //! changes, the candidate is rejected.
 
 use super::Upgrade;
-use crate::scenarios::builtin::SCENARIOS;
-use crate::scenarios::find::{Story, what_is_read};
-use crate::scenarios::parse;
-use crate::scenarios::report;
-use crate::scenarios::run::{Budget, first_era, run_regardless_within, seed_of};
-use crate::scenarios::validate::ValidScenario;
-use crate::search::jobs;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::Rules;
 use kafka::time::Micros;
+use simulator::scenarios::builtin::SCENARIOS;
+use simulator::scenarios::find::{Story, what_is_read};
+use simulator::scenarios::parse;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{Budget, first_era, run_regardless_within, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::jobs;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -4,19 +4,19 @@
 //! file need not list either of them.
 
 use super::Features;
-use crate::observers::checkers::{PROPERTIES, PropertyKind};
-use crate::scenarios::builtin;
-use crate::scenarios::eras::{self, has_quorum};
-use crate::scenarios::file::{DeclaredLoss, Scenario, Verdict};
-use crate::scenarios::parse::parse;
-use crate::scenarios::report::judged;
-use crate::scenarios::run::{first_era, run, seed_of};
-use crate::scenarios::source::Source;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::validate;
-use crate::scenarios::words::{Setting, Table};
-use crate::search::jobs::{Jobs, in_parallel};
 use kafka::era::{Era, Release};
+use simulator::observers::checkers::{PROPERTIES, PropertyKind};
+use simulator::scenarios::builtin;
+use simulator::scenarios::eras::{self, has_quorum};
+use simulator::scenarios::file::{DeclaredLoss, Scenario, Verdict};
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::report::judged;
+use simulator::scenarios::run::{first_era, run, seed_of};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::validate;
+use simulator::scenarios::words::{Setting, Table};
+use simulator::search::jobs::{Jobs, in_parallel};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

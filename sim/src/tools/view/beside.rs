@@ -1,12 +1,12 @@
 //! Prepares two runs of one scenario for comparison. The runs differ in their Kafka release or in one setting.
 
-use crate::scenarios::eras::{self, Override};
-use crate::scenarios::given::{self, Given};
-use crate::scenarios::parse::Parsed;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::first_era;
-use crate::scenarios::validate::{ValidScenario, validate_with};
 use kafka::era::Era;
+use simulator::scenarios::eras::{self, Override};
+use simulator::scenarios::given::{self, Given};
+use simulator::scenarios::parse::Parsed;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::first_era;
+use simulator::scenarios::validate::{ValidScenario, validate_with};
 
 /// Validates a scenario for two runs: the requested run, and a second run for comparison. `beside` gives the only
 /// difference between them: a release such as `2.8.1`, or a setting such as `min.insync.replicas=1`.

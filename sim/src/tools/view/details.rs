@@ -3,13 +3,13 @@
 
 use super::ViewModel;
 use super::trace::changes;
-use crate::base::facts::EventId;
-use crate::engine::load::ByActivity;
-use crate::observers::checkers::ledger::{Outcome, acks_name};
-use crate::observers::timeline::{Batch, Log, Removal, Series, Storage, is_sampled};
-use crate::search::why::scope::Scope;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use serde_json::{Map, Value, json};
+use simulator::base::facts::EventId;
+use simulator::engine::load::ByActivity;
+use simulator::observers::checkers::ledger::{Outcome, acks_name};
+use simulator::observers::timeline::{Batch, Log, Removal, Series, Storage, is_sampled};
+use simulator::search::why::scope::Scope;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -1,9 +1,9 @@
 //! Renders a run as a Mermaid sequence diagram: its main events, and the messages that caused them.
 
 use super::{Kind, ViewModel};
-use crate::base::facts::EventId;
-use crate::observers::timeline::{Fate, Message};
-use crate::observers::trace::layout::harmless;
+use simulator::base::facts::EventId;
+use simulator::observers::timeline::{Fate, Message};
+use simulator::observers::trace::layout::harmless;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 

@@ -17,20 +17,20 @@ pub mod trace;
 
 pub use story::{Kind, StoryLine};
 
-use crate::base::facts::EventId;
-use crate::observers::checkers::Violation;
-use crate::observers::timeline::Timeline;
-use crate::observers::trace::audit_lines;
-use crate::observers::trace::recorder::Recorder;
-use crate::scenarios::report::{in_full, is_broken, judged, of_clients};
-use crate::scenarios::run::RunResult;
-use crate::scenarios::validate::ValidScenario;
-use crate::search::why::failure::Failure;
-use crate::search::why::slice::led_to;
-use crate::simulation::World;
 use crate::tools::recording::compare::Played;
 use crate::tools::recording::file::Recording;
 use kafka::rules::Rules;
+use simulator::base::facts::EventId;
+use simulator::observers::checkers::Violation;
+use simulator::observers::timeline::Timeline;
+use simulator::observers::trace::audit_lines;
+use simulator::observers::trace::recorder::Recorder;
+use simulator::scenarios::report::{in_full, is_broken, judged, of_clients};
+use simulator::scenarios::run::RunResult;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::why::failure::Failure;
+use simulator::search::why::slice::led_to;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 
 /// The information shown at the top of a run's HTML page: the scenario's file and title, the Kafka release and the

@@ -3,8 +3,8 @@
 //! Browsers do not load JavaScript modules from disk, so the modules are concatenated into one script. Their `import`
 //! lines and `export` keywords are removed. A test checks that no two modules define the same name.
 
-use crate::observers::trace::layout::harmless;
 use serde_json::Value;
+use simulator::observers::trace::layout::harmless;
 
 const PAGE: &str = include_str!("../../../page/page.html");
 const STYLE: &str = concat!(include_str!("../../../page/style.css"), include_str!("../../../page/views.css"));

@@ -5,12 +5,12 @@
 //! counters. Idle messages, such as empty fetches, are left out.
 
 use super::{Kind, ViewModel};
-use crate::base::facts::EventId;
-use crate::base::nodes::Status;
-use crate::observers::timeline::{Fate, ReplicaRole, Series, is_own};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Value, json};
+use simulator::base::facts::EventId;
+use simulator::base::nodes::Status;
+use simulator::observers::timeline::{Fate, ReplicaRole, Series, is_own};
 
 /// The Perfetto track for a node's status and main events. Tracks start at 1, because older versions of Perfetto merge
 /// track 0 with another track.

@@ -1,15 +1,15 @@
 //! The lines of the story on the HTML page. Each line refers to an event. When the line is selected, the page shows the
 //! cluster's state after that event.
 
-use crate::base::facts::EventId;
-use crate::base::nodes::Nodes;
-use crate::observers::checkers::Violation;
-use crate::observers::timeline::Timeline;
-use crate::observers::trace::entry::{Entry, Voice};
-use crate::observers::trace::json;
-use crate::observers::trace::recorder::Recorder;
 use kafka::time::Time;
 use serde_json::Value;
+use simulator::base::facts::EventId;
+use simulator::base::nodes::Nodes;
+use simulator::observers::checkers::Violation;
+use simulator::observers::timeline::Timeline;
+use simulator::observers::trace::entry::{Entry, Voice};
+use simulator::observers::trace::json;
+use simulator::observers::trace::recorder::Recorder;
 
 /// The kind of a line in the story, such as a step heading or a reported event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

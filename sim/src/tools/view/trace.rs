@@ -4,14 +4,14 @@
 
 use super::details::merged;
 use super::{Causes, Head, StoryLine, ViewModel};
-use crate::base::facts::EventId;
-use crate::base::nodes::{NodeSlot, Process, Status};
-use crate::observers::metrics::Value as Metric;
-use crate::observers::timeline::{Agreed, Cell, Fate, Message, Replica, ReplicaRole, Series, is_own};
-use crate::observers::trace::json::time;
-use crate::simulation::World;
 use kafka::ids::NodeId;
 use serde_json::{Map, Value, json};
+use simulator::base::facts::EventId;
+use simulator::base::nodes::{NodeSlot, Process, Status};
+use simulator::observers::metrics::Value as Metric;
+use simulator::observers::timeline::{Agreed, Cell, Fate, Message, Replica, ReplicaRole, Series, is_own};
+use simulator::observers::trace::json::time;
+use simulator::simulation::World;
 
 /// The version of the JSON trace format. The HTML page reports an error for a trace with a newer version.
 pub const VERSION: u32 = 1;
@@ -60,7 +60,7 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
     }
     let owners = moments.owners.iter().filter(|(_, series)| series.0.iter().any(|(_, owns)| owns.is_some()));
     let owners = owners.map(|(node, series)| {
-        let owns = |owns: &Option<crate::observers::timeline::Owns>| match owns {
+        let owns = |owns: &Option<simulator::observers::timeline::Owns>| match owns {
             Some(owns) => {
                 let partitions: Vec<String> = owns.partitions.iter().map(ToString::to_string).collect();
                 json!({ "group": *owns.group, "partitions": partitions })
@@ -85,7 +85,7 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
         "partitions": partitions(model, event),
         "owners": owners.collect::<Vec<_>>(),
         "metrics": metrics,
-        "charts": crate::simulation::metrics_report::charts_json(world),
+        "charts": simulator::simulation::metrics_report::charts_json(world),
         "faults": faults(model, event),
         "words": moments.messages.words,
         "messages": moments.messages.all.iter().map(message).collect::<Vec<_>>(),

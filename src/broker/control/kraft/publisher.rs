@@ -8,6 +8,7 @@ use super::KRaftControl;
 use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
 use crate::broker::dynamic_defaults::DynamicDefaults;
+use crate::collections::Collect;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
@@ -172,7 +173,7 @@ impl KRaftControl {
         };
         let hosted = unassigned.chain(changes.removed.iter().copied().filter(is_old)).chain(strays);
         let stopped: BTreeSet<TopicPartition> =
-            hosted.filter(|partition| data.replicas.partition(*partition).is_some()).collect();
+            hosted.filter(|partition| data.replicas.partition(*partition).is_some()).collect_set();
         if !stopped.is_empty() {
             let stopped: Vec<_> = stopped.iter().map(|partition| (*partition, true)).collect();
             data.stop_replicas(&stopped, env);
@@ -186,7 +187,7 @@ impl KRaftControl {
             data.set_entities(&self.image);
             settings.extend(self.image.topic_ids.keys());
         }
-        let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect();
+        let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect_set();
         for &topic in settings.union(&changed_topics) {
             let config = self.configs.read(topic, &self.image, env);
             if settings.contains(&topic) {
@@ -262,7 +263,7 @@ impl KRaftControl {
     }
 
     fn topic_ids_of(&self, states: &[LeaderAndIsrPartition]) -> Vec<(Topic, TopicId)> {
-        let topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect();
+        let topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect_set();
         topics.into_iter().filter_map(|topic| Some((topic, *self.image.topic_ids.get(&topic)?))).collect()
     }
 
@@ -281,7 +282,7 @@ impl KRaftControl {
             count => live[(env.entropy.draw(Purpose::LeastLoadedNode) % count as u64) as usize].0,
         };
         data.replicas.broker_epochs =
-            self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect();
+            self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect_map();
         let stopping = unfenced.clone().filter(|(_, broker)| broker.in_controlled_shutdown);
         data.replicas.stopping_brokers = stopping.map(|(id, _)| *id).collect();
         let gone = removed.iter().map(|partition| LeaderAndIsrPartition {

@@ -10,6 +10,7 @@ use crate::admin::tool::{Next, data_of, unexpected};
 use crate::admin::topic_config::AlterTopicConfig;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::data_plane::DataPlane;
+use crate::collections::Collect;
 use crate::common::znode::broker_entity;
 use crate::config::{ConfigDescriber, StoredSettings, TieredStorage};
 use crate::ids::{BrokerId, Topic};
@@ -132,7 +133,7 @@ impl ZooKeeperControl {
     ) {
         match pending {
             ConfigRequest::Describe(reply_to, request) => {
-                let read: BTreeMap<Topic, _> = topics(&request).zip(outcome).collect();
+                let read: BTreeMap<Topic, _> = topics(&request).zip(outcome).collect_map();
                 let of_topic = |topic: Topic| match &read[&topic] {
                     Ok(OpResult::Data(ZnodeData::Config(settings), _)) => Ok((**settings).clone()),
                     Ok(_) | Err(ZkError::NoNode) => Ok(StoredSettings::new()),

@@ -32,6 +32,7 @@ use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
+use crate::collections::Collect;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::error_codes::ErrorCodes;
@@ -181,7 +182,7 @@ impl ZooKeeperControl {
     /// Returns the topics whose configs must be read before this request is applied: those for which it creates a log.
     fn unread_topics(&self, request: &LeaderAndIsrRequest, data: &DataPlane) -> BTreeSet<Topic> {
         let creates = |state: &&LeaderAndIsrPartition| self.needs_settings(state, data);
-        request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect()
+        request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect_set()
     }
 
     fn needs_settings(&self, state: &LeaderAndIsrPartition, data: &DataPlane) -> bool {
@@ -239,7 +240,7 @@ impl ZooKeeperControl {
         }
         let mut answers = Vec::with_capacity(request.partitions.len());
         let (mut to_lead, mut to_follow, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
-        let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect();
+        let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect_map();
         for state in request.partitions {
             let topic_id = topic_ids.get(&state.partition.topic).copied();
             let is_missing = !state.is_new

@@ -14,6 +14,7 @@ use crate::admin::tool::Next;
 use crate::admin::{delete_topic, new_topic, topic_name};
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::data_plane::DataPlane;
+use crate::collections::Collect;
 use crate::config::TieredStorage;
 use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
@@ -276,7 +277,7 @@ impl ZooKeeperControl {
             operation.create(topic, new, data)
         };
         response.topics =
-            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect();
+            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_map();
         response.list_configs(&self.config_describer(data));
         (operation.response, operation.validate_only) =
             (Reply::CreateTopics(response), request.validate_only);
@@ -291,7 +292,7 @@ impl ZooKeeperControl {
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect();
+        let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect_map();
         let reply = Reply::CreatePartitions(CompleteCreatePartitionsResponse { topics });
         let mut operation = Operation::new(reply_to, request.timeout, reply);
         operation.validate_only = request.validate_only;
@@ -324,7 +325,7 @@ impl ZooKeeperControl {
                 TopicKey::Name(_) => Err(KafkaError::UnknownTopicOrPartition.into()),
             }
         };
-        let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect();
+        let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect_map();
         let unwritten = topics.values().flatten().map(|(topic, _)| (*topic, Change::Delete)).collect();
         let reply =
             Reply::DeleteTopics(CompleteDeleteTopicsResponse { topics, denied_names: Default::default() });

@@ -10,6 +10,7 @@
 //! message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
+use crate::collections::Collect;
 use crate::config::TopicConfig;
 use crate::era::Era;
 use crate::ids::Topic;
@@ -231,7 +232,7 @@ impl TopicConfigs {
             let number: i64 = name.strip_prefix("config_change_")?.parse().ok()?;
             (number > self.last_change).then_some((number, name))
         });
-        let newer: BTreeMap<i64, &String> = numbered.collect();
+        let newer: BTreeMap<i64, &String> = numbered.collect_map();
         if newer.is_empty() {
             return;
         }

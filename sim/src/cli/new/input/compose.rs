@@ -6,8 +6,8 @@ use super::yaml::{self, Yaml};
 use super::{Node, Origin, check_count, is_only_of_brokers};
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::{self, Property, last_of_each_name};
-use crate::scenarios::limits::BROKERS;
-use crate::scenarios::problem::Problem;
+use simulator::scenarios::limits::BROKERS;
+use simulator::scenarios::problem::Problem;
 use std::path::{Path, PathBuf};
 
 /// The longest chain of `extends`.

@@ -3,9 +3,9 @@
 use super::{Input, Placement, Topic};
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::{Place, Property, plain_text};
-use crate::scenarios::limits::PARTITIONS;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
+use simulator::scenarios::limits::PARTITIONS;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -9,10 +9,10 @@ mod yaml;
 
 use super::notes::Notes;
 use crate::cli::properties::{self, Place, Property, plain_text};
-use crate::scenarios::limits::{BROKERS, CONTROLLERS};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
 use kafka::config::{ConfigKind, Definition};
+use simulator::scenarios::limits::{BROKERS, CONTROLLERS};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -7,9 +7,9 @@ use super::yaml::Yaml;
 use super::{Input, Node, Origin, Placement, Topic, check_count};
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::Property;
-use crate::scenarios::limits::{BROKERS, PARTITIONS};
-use crate::scenarios::problem::Problem;
 use kafka::era::Era;
+use simulator::scenarios::limits::{BROKERS, PARTITIONS};
+use simulator::scenarios::problem::Problem;
 use std::collections::BTreeSet;
 
 /// The prefixes of the Kafka settings that Strimzi ignores in `config`. Those of security settings are left out here,

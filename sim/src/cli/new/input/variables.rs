@@ -3,7 +3,7 @@
 
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::{Place, Property, last_of_each_name, plain_text};
-use crate::scenarios::source::Source;
+use simulator::scenarios::source::Source;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,9 +3,9 @@
 //! Every scalar stays text, because Kafka parses the values of its settings itself.
 
 use crate::cli::properties::{Place, plain_text};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
 use saphyr_parser::{Event, Parser, ScalarStyle};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

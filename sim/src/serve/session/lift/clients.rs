@@ -1,6 +1,5 @@
 //! Derives built-in producers and consumers, and their steps, from the requests of real clients.
 
-use crate::base::nodes::{ALL_CLIENTS, client_node_name};
 use kafka::consumer::protocol::read_topics;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -14,6 +13,7 @@ use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
+use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

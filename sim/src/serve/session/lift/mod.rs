@@ -8,21 +8,21 @@ mod clients;
 
 use super::journal::Journal;
 use super::{Observed, Snapshot};
-use crate::base::nodes::is_external_name;
-use crate::scenarios::parse::parse;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::Going;
-use crate::scenarios::source::Source;
-use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::write::write;
-use crate::search::why::case::Case;
-use crate::search::why::failure::Failure;
-use crate::simulation::World;
 use clients::Clients;
 use kafka::coordinator::is_internal;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use serde_json::{Map, Value, json};
+use simulator::base::nodes::is_external_name;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::Going;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::{Kind, Step};
+use simulator::scenarios::write::write;
+use simulator::search::why::case::Case;
+use simulator::search::why::failure::Failure;
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The options for one attempt to turn a session into a scenario.

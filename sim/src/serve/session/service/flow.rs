@@ -1,13 +1,13 @@
 //! Compares the ids in the log of an input topic with those in the logs of its output topics.
 
-use crate::observers::checkers::external::{RecordId, RecordState, log_records};
-use crate::observers::checkers::share::account::ShareAccount;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::step::Service;
-use crate::scenarios::verbs::service::{Expectation, Guarantee};
-use crate::simulation::World;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, Topic, TopicPartition};
+use simulator::observers::checkers::external::{RecordId, RecordState, log_records};
+use simulator::observers::checkers::share::account::ShareAccount;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::step::Service;
+use simulator::scenarios::verbs::service::{Expectation, Guarantee};
+use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.

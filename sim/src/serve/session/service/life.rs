@@ -4,18 +4,18 @@
 use super::flow::Finding;
 use super::traffic::{About, Exchange, Traffic};
 use super::{ServiceEvent, ServiceFailure, named, stall};
-use crate::observers::trace::layout::offset_range;
-use crate::scenarios::problem::Problem;
 use crate::serve::session::Input;
 use crate::serve::session::journal::Journal;
-use crate::simulation::World;
-use crate::simulation::incidents::{Incident, What};
-use crate::simulation::instances::InstanceId;
 use kafka::era::Era;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
+use simulator::observers::trace::layout::offset_range;
+use simulator::scenarios::problem::Problem;
+use simulator::simulation::World;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::InstanceId;
 
 /// The most incidents, and the most faults of the cluster, in an explanation.
 const MOST_INCIDENTS: usize = 6;

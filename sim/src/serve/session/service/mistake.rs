@@ -4,10 +4,6 @@ use super::flow::{Breach, Place};
 use super::life::{AFTERMATH, seconds};
 use super::named;
 use super::traffic::{About, Exchange, Produced, Traffic};
-use crate::observers::checkers::share::account::{Entry, Fate};
-use crate::scenarios::observe::ClusterView;
-use crate::simulation::World;
-use crate::simulation::incidents::What;
 use kafka::era::Era;
 use kafka::ids::Offset;
 use kafka::messages::ApiKey;
@@ -15,6 +11,10 @@ use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::Time;
+use simulator::observers::checkers::share::account::{Entry, Fate};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
+use simulator::simulation::incidents::What;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
 const MOST_SHOWN: usize = 3;

@@ -5,17 +5,17 @@ pub(crate) mod life;
 mod mistake;
 mod traffic;
 
-use crate::observers::trace::layout::{abbreviated, counted, few};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::step::Service;
-use crate::scenarios::verbs::service::Guarantee;
-use crate::scenarios::words::Span;
-use crate::simulation::World;
-use crate::simulation::incidents::What;
-use crate::simulation::instances::{Ending, Exit, InstanceId};
 use flow::{Breach, Finding, Flow, Flows, committing_groups};
 use kafka::group::metadata::GroupState;
 use serde::{Deserialize, Serialize};
+use simulator::observers::trace::layout::{abbreviated, counted, few};
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::step::Service;
+use simulator::scenarios::verbs::service::Guarantee;
+use simulator::scenarios::words::Span;
+use simulator::simulation::World;
+use simulator::simulation::incidents::What;
+use simulator::simulation::instances::{Ending, Exit, InstanceId};
 
 /// The most ids of one list in the JSON form.
 const MOST_LISTED: usize = 1000;

@@ -2,15 +2,7 @@
 //! committed offsets of its partition, or ended a transaction.
 
 use super::flow::{Breach, Finding};
-use crate::observers::checkers::external::RecordId;
-use crate::observers::checkers::share::account::{Entry, Fate};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::step::Step;
-use crate::search::why::report::in_words;
-use crate::search::why::slice::is_fault;
 use crate::serve::session::Observed;
-use crate::simulation::World;
-use crate::simulation::instances::InstanceId;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, Topic, TopicPartition};
 use kafka::log::records::TRANSACTIONAL;
@@ -22,6 +14,14 @@ use kafka::messages::share_fetch::ShareFetchResponse;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::share::{AcknowledgeType, TopicIdPartition};
 use kafka::time::Time;
+use simulator::observers::checkers::external::RecordId;
+use simulator::observers::checkers::share::account::{Entry, Fate};
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::step::Step;
+use simulator::search::why::report::in_words;
+use simulator::search::why::slice::is_fault;
+use simulator::simulation::World;
+use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 

@@ -1,9 +1,9 @@
 //! The verdict of a session in words. Losses and violations come first, and long lists are shortened.
 
 use super::{Application, Checked, FailOn, LostRecord, Records, Transactions, Verdict};
-use crate::observers::trace::layout::{abbreviated, counted, harmless, offset_range};
-use crate::observers::trace::share_lines;
 use crate::serve::session::service::ServiceVerdict;
+use simulator::observers::trace::layout::{abbreviated, counted, harmless, offset_range};
+use simulator::observers::trace::share_lines;
 use std::collections::BTreeSet;
 
 /// The most entries of one list that the text shows.

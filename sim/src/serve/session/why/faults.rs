@@ -1,15 +1,15 @@
 //! The faults of a session, each with the time from its step to the step that ended it.
 
 use super::remark;
-use crate::base::nodes::Nodes;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Role, Span};
-use crate::search::why::report::in_words;
-use crate::search::why::slice::{SliceEvent, is_fault};
-use crate::simulation::World;
 use kafka::ids::NodeId;
 use kafka::time::Time;
+use simulator::base::nodes::Nodes;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::words::{Role, Span};
+use simulator::search::why::report::in_words;
+use simulator::search::why::slice::{SliceEvent, is_fault};
+use simulator::simulation::World;
 use std::ops::RangeInclusive;
 
 /// The faults, admin commands and skips of a session, in the order of their steps.

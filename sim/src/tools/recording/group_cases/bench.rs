@@ -1,6 +1,5 @@
 //! A group coordinator with a log in memory, in which every write is committed at once.
 
-use crate::engine::disk::SimDisk;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::config::BrokerConfig;
@@ -14,6 +13,7 @@ use kafka::log::records::{self, ControlRecord};
 use kafka::messages::Response;
 use kafka::node::{Effect, Entropy, Env, Purpose, ReplyTo};
 use kafka::time::{Micros, Time, Timestamp};
+use simulator::engine::disk::SimDisk;
 use std::sync::Arc;
 
 /// The only partition of `__consumer_offsets`.

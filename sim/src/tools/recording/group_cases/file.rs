@@ -1,14 +1,14 @@
 //! The file of a group case: a group, its topics, and the steps that a real coordinator took.
 
 use super::play::Player;
-use crate::scenarios::eras;
-use crate::scenarios::parse::not_json;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Path, Positions, Source};
 use kafka::era::Era;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
+use simulator::scenarios::eras;
+use simulator::scenarios::parse::not_json;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::{Path, Positions, Source};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

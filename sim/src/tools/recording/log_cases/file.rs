@@ -4,12 +4,12 @@
 use super::play::{Player, Stopped};
 use super::quota::QuotaCase;
 use super::wheel::WheelCase;
-use crate::scenarios::eras;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Source;
 use kafka::era::Era;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use simulator::scenarios::eras;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
 use std::path::Path;
 use std::sync::Arc;
 

@@ -3,7 +3,6 @@
 
 use super::file::{Case, CaseRecord, Operation};
 use super::state::{self, T0, first_difference};
-use crate::engine::disk::SimDisk;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::config::{BrokerConfig, TopicConfig};
@@ -16,6 +15,7 @@ use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::log::records::{self, ControlRecord, TRANSACTIONAL};
 use kafka::time::{Micros, Time, Timestamp};
 use serde_json::{Map, Value, json};
+use simulator::engine::disk::SimDisk;
 
 /// The value of `segment.index.bytes` with which the retention and compaction test cases were recorded from Kafka. A
 /// test case can override it.

@@ -1,14 +1,6 @@
 //! A simulated cluster of one broker, on which the actions of a share case are played.
 
 use super::{Acknowledged, Action, Case, Kind, MOST_RECORDS};
-use crate::base::nodes::Process;
-use crate::engine::kernel::ExternalEvent;
-use crate::scenarios::parse::read_text;
-use crate::scenarios::plan::plan;
-use crate::scenarios::run::Budget;
-use crate::scenarios::run::stepper::Stepper;
-use crate::scenarios::source::Source;
-use crate::simulation::World;
 use kafka::command::{MemberCommand, NodeCommand, ProducerRecord, SendId};
 use kafka::consumer::share::ShareConsumer;
 use kafka::error::ErrorCode;
@@ -21,6 +13,14 @@ use kafka::messages::{Request, Response};
 use kafka::share::{AcknowledgeType, Change, ShareCommand, StateBatch, TopicIdPartition};
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::base::nodes::Process;
+use simulator::engine::kernel::ExternalEvent;
+use simulator::scenarios::parse::read_text;
+use simulator::scenarios::plan::plan;
+use simulator::scenarios::run::Budget;
+use simulator::scenarios::run::stepper::Stepper;
+use simulator::scenarios::source::Source;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -6,15 +6,15 @@
 
 mod bench;
 
-use crate::scenarios::eras;
-use crate::scenarios::parse::not_json;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Path, Positions, Source};
 use bench::Bench;
 use kafka::messages::ApiKey;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
+use simulator::scenarios::eras;
+use simulator::scenarios::parse::not_json;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::{Path, Positions, Source};
 use std::sync::Arc;
 
 /// The most records of a step, and the most offsets of a range.

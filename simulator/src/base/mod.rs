@@ -1,0 +1,13 @@
+//! The lowest layer: the types that every other part of the simulator exchanges.
+//!
+//! [`spec`] describes a cluster before it starts, and [`nodes`] holds its processes while it runs. [`control_plane`]
+//! reads the committed metadata, and [`facts`] has what the event loop reports to its observers.
+
+pub mod control_plane;
+pub mod facts;
+pub mod groups;
+pub mod histogram;
+pub mod nodes;
+pub mod record_name;
+pub mod spec;
+pub mod tracing_log;

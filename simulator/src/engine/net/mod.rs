@@ -1,0 +1,302 @@
+//! The simulated network: TCP connections over links. A link has a latency and a bandwidth, and can be cut.
+//!
+//! How a message travels:
+//!
+//! 1. The message is sent when the sending process finishes handling its current event (`Network::transmit`).
+//! 2. An injected fault may delay, hold or drop the message. Dropping a message breaks its connection.
+//! 3. The message waits while the link is cut. It also waits behind a blocked packet that travels in the same direction
+//!    on its connection.
+//! 4. The message waits for the link's bandwidth, then travels for the latency plus a jitter. The jitter is
+//!    pseudo-random, and depends on the link and the send time. As in TCP, a message never overtakes an earlier packet
+//!    on the same connection.
+//! 5. The message reaches the receiving machine (`Network::arrive`). If the connection is closed there, the machine
+//!    replies with RST. A machine without power does not reply, and the packet is retransmitted when power returns.
+//! 6. The server process gets one request at a time from each connection. Kafka mutes the connection until it has sent
+//!    the response.
+//!
+//! A connection ends when either side closes it or its process ends. A killed process (`kill`) sends FIN after
+//! everything already sent. A machine that loses power (`power_off`) sends nothing. The other side then stays half-open
+//! until it times out or sends to the restarted machine.
+//!
+//! The client process is notified of a lost connection with `Work::Lost`.
+//! Requests that were already sent still arrive and are handled. Their responses are discarded.
+//!
+//! Not simulated: TCP windows, keep-alive and the retransmission limit `tcp_retries2`. That limit is 15 minutes, so
+//! Kafka's own timeouts expire first.
+
+pub mod connection;
+pub mod ends;
+pub(crate) mod idle;
+pub mod link;
+pub mod rules;
+
+use crate::base::facts::MessageRuleId;
+use crate::base::spec::NetworkSpec;
+use crate::base::tracing_log;
+use crate::engine::kernel::entropy::{Domain, up_to};
+use crate::engine::kernel::{Pending, Scheduler};
+use connection::{Connection, Connections, Direction, Parked};
+use kafka::ids::{CallId, ConnectionId, NodeId};
+use kafka::messages::zookeeper::WatchEvent;
+use kafka::messages::{Request, Response};
+use kafka::node::Channel;
+use kafka::time::{Micros, Time};
+use link::Links;
+use rules::{MessageRules, Verdict};
+
+pub(crate) use ends::Arrival;
+pub use ends::{Loss, Replied};
+
+/// The simulator's connect timeout for brokers and tools of all releases, and for the bootstrap connection of clients
+/// before Kafka 2.7. The value is the default of `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real
+/// releases before 2.7 waited for the operating system's timeout, up to 127 s on Linux, unless a request timed out
+/// first.
+pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
+
+/// The operating system's connect timeout, used for producers and consumers. From Kafka 2.7 on, clients have their own
+/// connect timeout, which expires earlier.
+pub const SYSTEM_CONNECT_TIMEOUT: Micros = Micros(127_000_000);
+
+/// A packet on a simulated TCP connection. Requests and responses are boxed to keep this type small. The size matters
+/// because each packet is moved in memory about a dozen times before delivery.
+#[derive(Clone, Debug)]
+pub enum Packet {
+    /// A SYN packet, which requests a connection.
+    Syn,
+    /// A SYN-ACK packet, which accepts a connection.
+    SynAck,
+    /// Refuses a connection because no process is listening: an RST in reply to a SYN.
+    Refused,
+    /// A Kafka or ZooKeeper request.
+    Request {
+        /// The id that the sender gave to the request.
+        call: CallId,
+        /// The API version.
+        version: i16,
+        /// Whether the sender expects a response.
+        expects_answer: bool,
+        /// The request body.
+        request: Box<Request>,
+    },
+    /// The response to a request.
+    Response {
+        /// The id of the request that the response belongs to.
+        call: CallId,
+        /// The response body.
+        response: Box<Response>,
+    },
+    /// A ZooKeeper watch event.
+    Push(WatchEvent),
+    /// FIN or RST: the sender has closed its end of the connection.
+    Close,
+}
+
+/// The size in bytes of a packet without payload: the TCP and IP headers.
+const BARE_PACKET: u64 = 40;
+const PUSH_SIZE: u64 = 96;
+
+impl Packet {
+    /// Returns the approximate size of the packet in bytes.
+    pub fn wire_size(&self) -> u64 {
+        BARE_PACKET
+            + match self {
+                Packet::Request { request, .. } => request.wire_size(),
+                Packet::Response { response, .. } => response.wire_size(),
+                Packet::Push(_) => PUSH_SIZE,
+                Packet::Syn | Packet::SynAck | Packet::Refused | Packet::Close => 0,
+            }
+    }
+}
+
+/// The simulated network: its links, its connections, and the injected faults that hold, delay or drop messages.
+#[derive(Clone)]
+pub struct Network {
+    /// The links between all machines.
+    pub links: Links,
+    /// The injected faults that hold, delay or drop matching messages.
+    pub rules: MessageRules,
+    pub(crate) idle: idle::IdleTimeouts,
+    /// All connections, including half-open ones.
+    pub connections: Connections,
+    /// For each node, the outgoing connections that are open or being opened. An entry holds the destination node, the
+    /// purpose of the connection (its channel), and the connection id.
+    channels: Vec<Vec<(NodeId, Channel, ConnectionId)>>,
+}
+
+impl Network {
+    /// Creates a network between `nodes` machines.
+    pub fn new(nodes: usize, spec: &NetworkSpec) -> Network {
+        Network {
+            links: Links::new(nodes, spec),
+            rules: MessageRules::default(),
+            idle: idle::IdleTimeouts::default(),
+            connections: Connections::default(),
+            channels: vec![Vec::new(); nodes],
+        }
+    }
+
+    /// Adds the new node `node`, whose links are copies of the links of `like`.
+    pub(crate) fn add_node(&mut self, node: NodeId, like: NodeId) {
+        self.channels.push(Vec::new());
+        self.links.add_node(node, like);
+    }
+
+    /// Returns the number of connections, including half-open ones.
+    pub fn connection_count(&self) -> usize {
+        self.connections.count()
+    }
+
+    /// Sends a packet on a connection. `at` is the time at which the sender hands it to the network.
+    #[inline]
+    pub(crate) fn transmit(
+        &mut self,
+        scheduler: &mut Scheduler,
+        id: ConnectionId,
+        direction: Direction,
+        packet: Packet,
+        at: Time,
+        verdict: Verdict,
+    ) {
+        if verdict == Verdict::Lose {
+            return self.lose(scheduler, id, at);
+        }
+        let Some(connection) = self.connections.get(id) else { return };
+        let (from, to) = connection.ends(direction);
+        if !self.idle.timeouts.is_empty()
+            && let Some(resets) = self.idle.has_dropped(connection, at)
+        {
+            self.links.sends(from, to);
+            match packet {
+                // A link that sends resets also lets the other end learn of the close.
+                Packet::Close if resets => {}
+                _ if resets => return self.lose(scheduler, id, at),
+                _ => return,
+            }
+        }
+        let lane = connection.lane(direction);
+        if lane.finished {
+            return;
+        }
+        self.links.sends(from, to);
+        lane.finished = matches!(packet, Packet::Close | Packet::Refused);
+        let cause = scheduler.cause;
+        let (held_by, late) = match verdict {
+            Verdict::Hold(rule) => (Some(rule), Micros::ZERO),
+            Verdict::Late(late) => (None, late),
+            Verdict::Send | Verdict::Lose => (None, Micros::ZERO),
+        };
+        let parked = Parked { packet, held_by, late, cause };
+        if held_by.is_some() || !lane.backlog.is_empty() || self.links.is_cut(from, to) {
+            tracing::trace!(target: "trial::net", connection = id.0, ?direction, ?verdict, packet = ?parked.packet, "waits");
+            lane.backlog.push_back(parked);
+        } else {
+            dispatch(&mut self.links, scheduler, connection, direction, parked, at);
+        }
+    }
+
+    /// Sends the packets that are waiting in one direction of a connection, in order, at time `at`. Sends nothing if
+    /// the network link is cut. Stops at the first packet that an injected fault still holds back.
+    fn flush(&mut self, scheduler: &mut Scheduler, id: ConnectionId, direction: Direction, at: Time) {
+        let Some(connection) = self.connections.get(id) else { return };
+        let (from, to) = connection.ends(direction);
+        if self.links.is_cut(from, to) {
+            return;
+        }
+        let lane = direction as usize;
+        while connection.lanes[lane].backlog.front().is_some_and(|parked| parked.held_by.is_none()) {
+            let parked = connection.lanes[lane]
+                .backlog
+                .pop_front()
+                .expect("the queue of blocked packets is not empty");
+            dispatch(&mut self.links, scheduler, connection, direction, parked, at);
+        }
+    }
+
+    /// Sends the packets that were waiting because of a network fault or a power failure, unless they are still
+    /// blocked. Checks only the connections for which `wanted(sender, receiver)` returns true.
+    fn flush_all(&mut self, scheduler: &mut Scheduler, at: Time, wanted: impl Fn(NodeId, NodeId) -> bool) {
+        for direction in [Direction::Forward, Direction::Backward] {
+            let waits = |connection: &Connection| {
+                let (from, to) = connection.ends(direction);
+                !connection.lanes[direction as usize].backlog.is_empty() && wanted(from, to)
+            };
+            for id in self.connections.ids(waits) {
+                self.flush(scheduler, id, direction, at);
+            }
+        }
+    }
+
+    /// Restores a network link that was cut, and sends the packets that were waiting for the link.
+    pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
+        self.links.heal(one, other);
+        self.flush_all(scheduler, at, |from, to| [(one, other), (other, one)].contains(&(from, to)));
+    }
+
+    /// Retransmits the packets that peers sent to a machine while it had no power.
+    pub(crate) fn power_on(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time) {
+        self.flush_all(scheduler, at, |_, to| to == node);
+    }
+
+    /// Removes an injected message fault and sends the messages that it held, calling `released` for each.
+    pub(crate) fn release(
+        &mut self,
+        scheduler: &mut Scheduler,
+        rule: MessageRuleId,
+        at: Time,
+        released: &mut dyn FnMut(&Connection, Direction, &Packet),
+    ) {
+        self.rules.remove(rule);
+        for direction in [Direction::Forward, Direction::Backward] {
+            let holds = |connection: &Connection| {
+                connection.lanes[direction as usize].backlog.iter().any(|parked| parked.held_by == Some(rule))
+            };
+            for id in self.connections.ids(holds) {
+                let connection = self
+                    .connections
+                    .get(id)
+                    .expect("the connection id was just read from the connection table");
+                let lane = direction as usize;
+                for index in 0..connection.lanes[lane].backlog.len() {
+                    if connection.lanes[lane].backlog[index].held_by == Some(rule) {
+                        connection.lanes[lane].backlog[index].held_by = None;
+                        released(connection, direction, &connection.lanes[lane].backlog[index].packet);
+                    }
+                }
+                self.flush(scheduler, id, direction, at);
+            }
+        }
+    }
+}
+
+/// Computes a packet's arrival time and schedules its arrival.
+#[inline]
+fn dispatch(
+    links: &mut Links,
+    scheduler: &mut Scheduler,
+    connection: &mut Connection,
+    direction: Direction,
+    parked: Parked,
+    at: Time,
+) {
+    let (from, to) = connection.ends(direction);
+    let id = connection.id;
+    let lane = connection.lane(direction);
+    let Parked { packet, late, cause, .. } = parked;
+    let leaves = links.leave((from, to), id, at, || packet.wire_size());
+    let (latency, jitter) = links.latency(from, to);
+    let more = if scheduler.calm || jitter == Micros::ZERO {
+        Micros::ZERO
+    } else {
+        Micros(up_to(scheduler.entropy.at(Domain::Latency, from, to, at), jitter.0))
+    };
+    let arrival = (leaves + latency + more + late).max(lane.last_arrival);
+    let mut tie = scheduler.tie(from, to, at, u64::from(id.0));
+    if arrival == lane.last_arrival {
+        tie = tie.max(lane.last_tie);
+    }
+    (lane.last_arrival, lane.last_tie) = (arrival, tie);
+    if tracing_log::is_on() {
+        tracing::trace!(target: "trial::net", connection = id.0, from = from.0, to = to.0, ?arrival, ?packet, "sent");
+    }
+    scheduler.schedule(arrival, tie, cause, Pending::Packet { connection: id, direction, packet });
+}

@@ -1,0 +1,24 @@
+//! The simulated world of Trial: time, network and disks, the checkers, scenario files, and the search.
+//!
+//! This package is a part of `trial`. Only the items that `trial` exports are covered by its compatibility promise.
+
+#![allow(missing_docs, reason = "most public items are public only for the package `trial`")]
+#![cfg_attr(
+    not(feature = "cli"),
+    allow(dead_code, reason = "some private items serve only the command line")
+)]
+
+// The parts, from the lowest to the highest. A part imports only from those before it.
+pub mod base;
+
+pub mod engine;
+
+pub mod observers;
+
+pub mod simulation;
+
+pub mod scenarios;
+
+pub mod search;
+
+pub mod compat;

@@ -1,0 +1,65 @@
+//! Measures the time from `send()` until a record is first processed.
+//!
+//! A consumer can process a record before its producer has the acknowledgement, which gives the record's offset. The
+//! times of processing are therefore kept, and matched with the `send()` calls when the run ends. This takes memory for
+//! each batch, so a run does it only on request.
+
+use super::ReaderFigures;
+use crate::base::histogram::Histogram;
+use crate::observers::checkers::Checks;
+use crate::observers::checkers::audit::{Audit, RecordFate};
+use crate::observers::checkers::ledger::Outcome;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::time::Time;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Each range of offsets that a reader has processed for the first time, with the time.
+pub(super) type ProcessingTimes = Vec<(TopicPartition, Range<Offset>, Time)>;
+
+/// Maps the first offset of each acknowledged `send()` call that is not lost to its end offset and its time.
+fn sends_by_offset(audit: &Audit) -> BTreeMap<(TopicPartition, Offset), (Offset, Time)> {
+    let mut sends = BTreeMap::new();
+    // With `acks=0`, all calls of one batch have the offset of that batch. This counts the records of each so far.
+    let mut filled: BTreeMap<(TopicPartition, Offset), i64> = BTreeMap::new();
+    for it in audit.records.acknowledged().filter(|it| !matches!(it.fate, RecordFate::Lost { .. })) {
+        let before = filled.entry((it.send.partition, it.offsets.start)).or_default();
+        sends.insert((it.send.partition, it.offsets.start + *before), (it.offsets.end + *before, it.send.at));
+        *before += it.send.count as i64;
+    }
+    sends
+}
+
+impl Checks {
+    /// Makes the run keep what [`Checks::end_to_end_latency`] needs. Call this before the run starts.
+    pub fn keep_processing_times(&mut self) {
+        Arc::make_mut(&mut self.consumption.0).processing_times = Some(Vec::new());
+    }
+
+    /// Returns the time from `send()` to processing, for each record and each of its readers. A record that still waits
+    /// for its acknowledgement or for its reader counts with its time so far.
+    pub fn end_to_end_latency(&self, audit: &Audit, readers: &[ReaderFigures], now: Time) -> Histogram {
+        let times =
+            self.consumption.0.processing_times.as_ref().expect("the run has kept the times of processing");
+        let sends = sends_by_offset(audit);
+        let mut latency = Histogram::default();
+        for (partition, offsets, processed_at) in times {
+            let earlier = sends.range(..(*partition, offsets.end)).rev();
+            for ((_, start), (end, sent_at)) in
+                earlier.take_while(|((of, _), (end, _))| of == partition && *end > offsets.start)
+            {
+                // After a loss, a later `send()` can have the offsets of a record that was processed before.
+                if sent_at <= processed_at {
+                    let records = *end.min(&offsets.end) - *start.max(&offsets.start);
+                    latency.record_times(processed_at.since(*sent_at), records as u64);
+                }
+            }
+        }
+        readers.iter().for_each(|reader| latency.merge(&reader.unprocessed_since_send));
+        for send in self.ledger.sends().filter(|send| send.outcome == Outcome::Open && !readers.is_empty()) {
+            latency.record_times(send.waited(now), send.count as u64);
+        }
+        latency
+    }
+}

@@ -1,0 +1,130 @@
+//! Counts the rebalances of a consumer group and measures their length, as the members experience them.
+//!
+//! A rebalance lasts from the first JoinGroup request of any member until the last member has its assignment. Attempts
+//! that fail before an assignment are part of the same rebalance. The first assignment of a group counts as a
+//! rebalance, and a cooperative rebalance that moves partitions counts as two.
+
+use kafka::time::{Micros, Time};
+use std::ops::Range;
+
+/// The number and length of a group's rebalances.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub struct RebalanceFigures {
+    pub count: u64,
+    pub longest: Micros,
+    pub total: Micros,
+}
+
+impl RebalanceFigures {
+    fn with(self, rebalance: &Range<Time>) -> RebalanceFigures {
+        let length = rebalance.end.since(rebalance.start);
+        RebalanceFigures {
+            count: self.count + 1,
+            longest: self.longest.max(length),
+            total: self.total + length,
+        }
+    }
+}
+
+/// Combines the rebalances of the members into those of their group.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Rebalances {
+    /// The rebalances before the latest one, and the time at which the last of them ended.
+    earlier: RebalanceFigures,
+    earlier_ended: Time,
+    /// The generation and the period of the latest rebalance. Further members may still complete it.
+    latest: Option<(i32, Range<Time>)>,
+}
+
+/// The times of a member's first and latest JoinGroup request in one rebalance.
+type JoinRequests = (Time, Time);
+
+impl Rebalances {
+    /// Adds a member that has received its assignment for `generation` at the time `now`.
+    pub fn on_member_done(&mut self, generation: i32, requests: JoinRequests, now: Time) {
+        let start = self.start_of_next(requests);
+        if let Some((latest_generation, latest)) = &mut self.latest {
+            let overlaps = requests.0 <= latest.end;
+            if generation == *latest_generation && overlaps {
+                *latest = latest.start.min(start_after(self.earlier_ended, requests))..now;
+            }
+            // A static member that restarts rejoins the same generation without a rebalance. A member that was paused
+            // can receive the assignment of an earlier generation.
+            if generation == *latest_generation || generation < *latest_generation && overlaps {
+                return;
+            }
+            (self.earlier, self.earlier_ended) = (self.earlier.with(latest), latest.end);
+        }
+        self.latest = Some((generation, start..now));
+    }
+
+    /// Returns when a member began to take part in the rebalance after the latest one.
+    fn start_of_next(&self, requests: JoinRequests) -> Time {
+        start_after(self.latest.as_ref().map_or(Time::ZERO, |(_, latest)| latest.end), requests)
+    }
+
+    /// Returns the figures at the time `now`. `joining` has the members whose rebalance has not ended.
+    pub fn figures(&self, joining: impl Iterator<Item = JoinRequests>, now: Time) -> RebalanceFigures {
+        let latest = self.latest.as_ref().map(|(_, period)| period.clone());
+        let unfinished = joining.map(|requests| self.start_of_next(requests)).min().map(|start| start..now);
+        latest.iter().chain(&unfinished).fold(self.earlier, RebalanceFigures::with)
+    }
+
+    /// Returns whether any member has received an assignment.
+    pub fn has_any(&self) -> bool {
+        self.latest.is_some()
+    }
+}
+
+/// Returns when a member began to take part in a rebalance, if the group's previous rebalance ended at `previous_end`.
+/// A member that was already joining before that, for example because it was paused, counts from its latest request.
+fn start_after(previous_end: Time, (first, latest): JoinRequests) -> Time {
+    if first < previous_end { latest.max(previous_end) } else { first }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn figures(members: &[(i32, u64, u64)], joining_since: Option<u64>) -> (u64, u64, u64) {
+        let mut rebalances = Rebalances::default();
+        for (generation, start, end) in members {
+            rebalances.on_member_done(*generation, (Time(*start), Time(*start)), Time(*end));
+        }
+        let RebalanceFigures { count, longest, total } =
+            rebalances.figures(joining_since.map(|since| (Time(since), Time(since))).into_iter(), Time(100));
+        (count, longest.0, total.0)
+    }
+
+    #[test]
+    fn the_members_of_one_generation_make_one_rebalance() {
+        assert_eq!(figures(&[(1, 12, 20), (1, 10, 21)], None), (1, 11, 11));
+        assert_eq!(figures(&[(1, 10, 20), (2, 20, 25), (2, 22, 25)], None), (2, 10, 15));
+    }
+
+    #[test]
+    fn a_static_member_that_rejoins_and_a_late_assignment_are_no_rebalance() {
+        assert_eq!(figures(&[(1, 10, 20), (1, 50, 51)], None), (1, 10, 10));
+        assert_eq!(figures(&[(2, 10, 20), (1, 5, 60)], None), (1, 10, 10));
+    }
+
+    #[test]
+    fn a_group_that_starts_again_at_generation_one_rebalances() {
+        assert_eq!(figures(&[(5, 10, 20), (1, 50, 53)], None), (2, 10, 13));
+    }
+
+    #[test]
+    fn a_member_that_missed_a_rebalance_counts_from_its_latest_request() {
+        let mut rebalances = Rebalances::default();
+        rebalances.on_member_done(1, (Time(10), Time(10)), Time(20));
+        rebalances.on_member_done(2, (Time(12), Time(90)), Time(95));
+        rebalances.on_member_done(2, (Time(13), Time(91)), Time(95));
+        assert_eq!(rebalances.figures(std::iter::empty(), Time(100)).total, Micros(15));
+    }
+
+    #[test]
+    fn an_unfinished_rebalance_lasts_until_the_end_of_the_run() {
+        assert_eq!(figures(&[(1, 10, 20)], Some(60)), (2, 40, 50));
+        assert_eq!(figures(&[], None), (0, 0, 0));
+    }
+}

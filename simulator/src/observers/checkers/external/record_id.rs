@@ -1,0 +1,91 @@
+//! The part of a record that identifies it to the user's application (`trial serve --record-id`).
+
+use kafka::log::batch::RecordBatch;
+use kafka::log::records::Record;
+use std::fmt::{self, Write};
+use std::str::FromStr;
+use std::sync::Arc;
+
+/// The part of a record that holds its id.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum RecordId {
+    /// The record's key.
+    Key,
+    /// The record's value.
+    Value,
+    /// The value of the record's last header with this name.
+    Header(String),
+}
+
+/// The ids of consecutive records. A record that lacks the key, value or header has no id.
+pub(super) type Ids = Arc<[Option<Box<str>>]>;
+
+impl RecordId {
+    /// Returns the id of a record. Bytes that are not UTF-8 are written as `0x` and hexadecimal digits.
+    pub fn read(&self, record: &Record) -> Option<Box<str>> {
+        let bytes = match self {
+            RecordId::Key => record.key.as_ref(),
+            RecordId::Value => record.value.as_ref(),
+            RecordId::Header(name) => record.headers.iter().rfind(|(header, _)| header == name)?.1.as_ref(),
+        }?;
+        Some(std::str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes).into(), Box::from))
+    }
+
+    /// Returns the ids of the records in `batches`.
+    pub(super) fn read_all(&self, batches: &[RecordBatch]) -> Ids {
+        let records = batches.iter().flat_map(|batch| batch.records().map_while(Result::ok));
+        records.map(|record| self.read(&record)).collect()
+    }
+}
+
+fn hexadecimal(bytes: &[u8]) -> String {
+    let mut text = "0x".to_owned();
+    bytes.iter().for_each(|byte| _ = write!(text, "{byte:02x}"));
+    text
+}
+
+impl FromStr for RecordId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<RecordId, String> {
+        match (text, text.strip_prefix("header:")) {
+            ("key", _) => Ok(RecordId::Key),
+            ("value", _) => Ok(RecordId::Value),
+            (_, Some(name)) if !name.is_empty() => Ok(RecordId::Header(name.to_owned())),
+            _ => Err(format!("{text:?} is not a part of a record; expected key, value or header:NAME")),
+        }
+    }
+}
+
+impl fmt::Display for RecordId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RecordId::Key => f.write_str("key"),
+            RecordId::Value => f.write_str("value"),
+            RecordId::Header(name) => write!(f, "header:{name}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use kafka::command::ProducerRecord;
+    use kafka::time::Timestamp;
+
+    #[test]
+    fn an_id_is_read_from_the_named_part_of_a_record() {
+        let header = |value: &'static str| ("id".to_owned(), Some(Bytes::from(value)));
+        let value = Some(Bytes::from_static(&[0xff, 1]));
+        let record = ProducerRecord { key: None, value, headers: vec![header("old"), header("new")] };
+        let batch = [kafka::log::records::build_at(Timestamp(0), &[record])];
+        for (text, wanted) in
+            [("key", None), ("value", Some("0xff01")), ("header:id", Some("new")), ("header:x", None)]
+        {
+            let part: RecordId = text.parse().expect("the text is valid");
+            assert_eq!((part.to_string().as_str(), part.read_all(&batch)[0].as_deref()), (text, wanted));
+        }
+        assert!("header:".parse::<RecordId>().is_err_and(|error| error.contains("header:NAME")));
+    }
+}

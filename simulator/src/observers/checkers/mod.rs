@@ -1,0 +1,614 @@
+//! Checkers for the properties of a run: the guarantees that Kafka gives to users, and the invariants of its protocols.
+//!
+//! There are three kinds of property:
+//!
+//! - A *promise* is a guarantee to users about acknowledged records, reads or order. It is checked in every release.
+//!   Data loss that the operator's settings allow is not a violation.
+//! - A *mechanism* is a protocol invariant. It is checked from the release that introduced it
+//!   ([`PropertyInfo::since`]), or earlier if a scenario names it.
+//! - A *liveness* property says that something eventually happens. It is checked at the end of a run. The scenario must
+//!   name it and give the cluster time to recover.
+//!
+//! A run is checked as follows:
+//!
+//! 1. After every event the simulation kernel reports which replicas changed ([`Observed::marks`]).
+//! 2. [`memory::history`] compares each changed replica with its last observed state and produces a
+//!    [`memory::history::Change`]. The change describes appends, truncations, and changes of the high watermark and the
+//!    role. [`memory::history`] also updates each partition's committed log ([`memory::committed_log`]), which lists
+//!    the records that a leader's high watermark has passed.
+//! 3. Every checker inspects the change through a read-only view of the node, and reports each problem as a
+//!    [`Finding`].
+//! 4. The first finding for each property, partition and offset becomes a [`Violation`]. The run continues.
+//!
+//! Checkers read the state of nodes, never the trace messages that nodes emit. Tests compare each checker with a
+//! recomputation from scratch ([`full`]). The [`audit`] determines the final state of every record. [`client_side`]
+//! finds the anomalies that clients alone could observe.
+
+pub mod audit;
+pub mod client_side;
+pub mod consumed;
+pub(crate) mod consumption;
+mod deletion;
+pub mod excuse;
+pub mod external;
+pub mod from_scratch;
+pub mod ledger;
+mod list;
+pub mod memory;
+pub(crate) mod not_judged;
+pub mod properties;
+mod quorum_change;
+mod replica_change;
+pub mod share;
+mod spans;
+mod stored_logs;
+#[cfg(test)]
+mod tests;
+mod unanswered;
+mod unread;
+
+use crate::base::facts::{EventId, Handed, LifeEvent, Observed};
+use crate::base::nodes::{Nodes, Process};
+use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
+use from_scratch::full;
+use kafka::broker::replica::view::Role;
+use kafka::command::Delivery;
+use kafka::era::{Era, Release};
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::time::Time;
+use ledger::Ledger;
+pub use list::PROPERTIES;
+use list::PropertyIndex;
+use memory::committed_log::CommittedLog;
+use memory::history::History;
+use memory::{clocks, groups_seen, quorum_seen};
+use properties::*;
+use replica_change::{check_change, recheck_isr_members};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The kind of a property: a guarantee to users, a protocol invariant, or a liveness condition.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum PropertyKind {
+    /// A guarantee to users, checked in every release.
+    Promise,
+    /// A protocol invariant, checked from the release that introduced it.
+    Mechanism,
+    /// A liveness condition, checked at the end of the run if the scenario enables it.
+    Liveness,
+}
+
+/// The description of a property that the simulator checks: its name, what it guarantees, the exceptions to it, and the
+/// Kafka releases to which it applies.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct PropertyInfo {
+    /// The property's index in [`PROPERTIES`].
+    pub number: usize,
+    /// The property's name in scenario files and in the story.
+    pub name: &'static str,
+    /// One sentence that states the property.
+    pub claim: &'static str,
+    /// A headline that describes a violation of the property.
+    pub broken: &'static str,
+    /// The property's name in the TLA+ specifications or the Jepsen reports.
+    pub also_called: &'static str,
+    /// Whether the property is a guarantee to users, a protocol invariant or a liveness condition.
+    pub kind: PropertyKind,
+    /// The first release in which the property is checked by default.
+    pub since: Release,
+    /// The KIP or KAFKA issue that introduced the guarantee that this property checks.
+    pub source: &'static str,
+    /// The exceptions to the property, as text for the documentation: situations that do not count as violations.
+    pub excused: &'static str,
+}
+
+/// A violation as a checker reports it, before duplicates are removed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Finding {
+    /// The name of the violated property.
+    pub property: &'static str,
+    /// The partition in which the checker found the violation.
+    pub partition: TopicPartition,
+    /// The offset in the partition at which the checker found the violation.
+    pub offset: Offset,
+    /// The lines of the report that explains the violation to the user: what Kafka had guaranteed and when, what
+    /// happened instead, and which rule caused the violation.
+    pub report: Vec<String>,
+}
+
+/// A violation of a property, with the time and event at which it was detected.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Violation {
+    /// The name of the violated property.
+    pub property: &'static str,
+    /// The partition in which the property was violated.
+    pub partition: TopicPartition,
+    /// The offset in the partition at which the property was violated.
+    #[doc(hidden)]
+    pub offset: Offset,
+    /// The virtual time at which the violation was detected.
+    pub at: Time,
+    /// The event after which the violation was detected.
+    #[doc(hidden)]
+    pub event: EventId,
+    /// The lines of the report that explains the violation to the user.
+    pub report: Vec<String>,
+}
+
+/// The state that every property checker can read, and the list to which it adds the violations that it finds.
+pub struct Context<'a> {
+    /// The current virtual time.
+    pub at: Time,
+    /// The event that is being checked.
+    pub event: EventId,
+    /// All nodes of the cluster, including clients.
+    pub nodes: &'a Nodes,
+    /// The record of everything that producers sent, and of the results that their applications received.
+    pub ledger: &'a Ledger,
+    /// Whether each property is checked, indexed by `PropertyInfo::number`.
+    force: &'a [bool],
+    /// The violations that the property checkers have reported so far while checking the current event.
+    findings: &'a mut Vec<Finding>,
+}
+
+impl Context<'_> {
+    /// Returns whether a property is checked in this run.
+    fn in_force(&self, info: &PropertyInfo) -> bool {
+        self.force[info.number]
+    }
+
+    /// Reports a violation, if the property is checked in this run. The `report` closure builds the text only in that
+    /// case. This function is not inlined, so that the checkers' frequently executed code stays small.
+    #[cold]
+    #[inline(never)]
+    fn find(
+        &mut self,
+        info: &PropertyInfo,
+        committed_log: &CommittedLog,
+        offset: Offset,
+        report: impl FnOnce() -> Vec<String>,
+    ) {
+        self.find_in(info, committed_log.partition, offset, report);
+    }
+
+    /// Reports a violation of a property in the given partition. Unlike `find`, this method needs no `CommittedLog`, so
+    /// it also works for the KRaft metadata log.
+    #[cold]
+    #[inline(never)]
+    fn find_in(
+        &mut self,
+        info: &PropertyInfo,
+        partition: TopicPartition,
+        offset: Offset,
+        report: impl FnOnce() -> Vec<String>,
+    ) {
+        if self.force[info.number] {
+            let finding = Finding { property: info.name, partition, offset, report: report() };
+            self.findings.push(finding);
+        }
+    }
+}
+
+/// All property checkers of a run, and the record of what producers sent.
+#[derive(Clone)]
+pub struct Checks {
+    force: Arc<[bool]>,
+    /// The properties that are not checked because only some of the releases in the run guarantee them.
+    release_dependent: Arc<BTreeSet<&'static str>>,
+    on: bool,
+    /// The replicas that the last event deleted, or whose role, ISR or `min.insync.replicas` it changed.
+    pub(crate) role_or_isr_changed: Vec<(NodeId, TopicPartition)>,
+    /// The last observed state of every replica, and the committed log of every partition.
+    pub history: History,
+    /// The record of everything that producers sent, and of the results that their applications received.
+    pub ledger: Ledger,
+    /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
+    pub consumed: consumed::Consumed,
+    readers: unread::Readers,
+    consumption: consumption::Consumption,
+    deletions: deletion::Deletions,
+    external: Box<external::External>,
+    end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
+    definite_error: definite_error::DefiniteError,
+    no_silent_gap: no_silent_gap::NoSilentGap,
+    reset_for_cause: reset_for_cause::ResetForCause,
+    bounded_poll_rate: bounded_poll_rate::BoundedPollRate,
+    groups: groups_seen::GroupsSeen,
+    one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
+    at_least_once: at_least_once::AtLeastOnce,
+    shares: Arc<share::SharesSeen>,
+    client_side: client_side::ClientSide,
+    stable_offset_monotone: stable_offset_monotone::StableOffsetMonotone,
+    moved_clocks: Arc<isr_shrinks::Moved>,
+    clocks: clocks::Clocks,
+    accepted_requests: one_active_controller::AcceptedRequests,
+    quorum: quorum_seen::QuorumSeen,
+    unfenced_isr: unfenced_isr::UnfencedIsr,
+    found: Arc<BTreeSet<(&'static str, TopicPartition, Offset)>>,
+    violations: Arc<Vec<Violation>>,
+    full: Option<Box<full::Full>>,
+}
+
+impl Default for Checks {
+    fn default() -> Self {
+        Checks {
+            force: vec![true; PROPERTIES.len()].into(),
+            release_dependent: Arc::default(),
+            on: false,
+            role_or_isr_changed: Vec::new(),
+            history: History::default(),
+            ledger: Ledger::default(),
+            consumed: Default::default(),
+            readers: Default::default(),
+            consumption: Default::default(),
+            deletions: Default::default(),
+            external: Box::default(),
+            end_offset_monotone: Default::default(),
+            definite_error: Default::default(),
+            no_silent_gap: Default::default(),
+            reset_for_cause: Default::default(),
+            bounded_poll_rate: Default::default(),
+            groups: Default::default(),
+            one_member_per_instance: Default::default(),
+            at_least_once: Default::default(),
+            shares: Arc::default(),
+            client_side: Default::default(),
+            stable_offset_monotone: Default::default(),
+            moved_clocks: Arc::default(),
+            clocks: Default::default(),
+            accepted_requests: Default::default(),
+            quorum: Default::default(),
+            unfenced_isr: Default::default(),
+            found: Arc::default(),
+            violations: Arc::default(),
+            full: None,
+        }
+    }
+}
+
+impl Checks {
+    /// Creates the property checkers for a cluster. By default, a protocol invariant is checked only if no broker is
+    /// older than the release that introduced it.
+    ///
+    /// `in_force` names further properties to check. Kafka need not guarantee these with this cluster's broker releases
+    /// or client settings.
+    pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
+        let (ledger, clocks) = (Ledger::new(spec, in_force), clocks::Clocks::new(spec.epoch_millis));
+        Checks { force: Checks::checked_in(spec, in_force), on: true, ledger, clocks, ..Checks::default() }
+    }
+
+    /// Returns whether each property is checked in a cluster, indexed by [`PropertyInfo::number`].
+    fn checked_in(spec: &WorldSpec, in_force: &[String]) -> Arc<[bool]> {
+        let eras: Vec<&Era> =
+            spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| &node.era).collect();
+        let is_idempotent =
+            |node: &NodeSpec| matches!(&node.kind, NodeKind::Producer(config) if config.idempotence);
+        let once = spec.nodes.iter().any(is_idempotent);
+        let force = PROPERTIES.iter().map(|info| {
+            in_force.iter().any(|name| name == info.name)
+                || (once && info.name == exactly_once_append::INFO.name)
+                || eras.iter().all(|era| era.release.is_in(&[(info.since, Release::NEXT)]))
+        });
+        force.collect()
+    }
+
+    /// Stops checking the protocol invariants that are newer than a broker in `spec`, after a downgrade. An upgrade
+    /// adds none, because the logs still have what the earlier release wrote.
+    pub(crate) fn keep_only_those_of(&mut self, spec: &WorldSpec, in_force: &[String]) {
+        let before = std::mem::take(&mut self.force);
+        let allowed = Checks::checked_in(spec, in_force);
+        self.force = before.iter().zip(allowed.iter()).map(|(before, allowed)| *before && *allowed).collect();
+        let newest =
+            spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| node.era.release).max();
+        let is_guaranteed =
+            |info: &PropertyInfo| newest.is_some_and(|release| release.is_in(&[(info.since, Release::NEXT)]));
+        let unchecked = PROPERTIES
+            .iter()
+            .filter(|info| !self.force[info.number] && (before[info.number] || is_guaranteed(info)));
+        Arc::make_mut(&mut self.release_dependent).extend(unchecked.map(|info| info.name));
+    }
+
+    /// Creates a `Checks` that checks no property and only records what producers sent.
+    pub fn none(spec: &WorldSpec) -> Checks {
+        Checks { ledger: Ledger::new(spec, &[]), ..Checks::default() }
+    }
+
+    /// Stops checking properties. The results that applications receive for their `send()` calls are still recorded.
+    pub fn stop(&mut self) {
+        *self = Checks { ledger: std::mem::take(&mut self.ledger), ..Checks::default() };
+    }
+
+    /// For tests: from now on, also recomputes every property from scratch, and panics if the result differs from that
+    /// of the incremental checker.
+    pub fn compare_with_full(&mut self) {
+        self.full = Some(Box::default());
+    }
+
+    /// Returns whether the named property is checked in this run.
+    pub fn in_force(&self, property: &str) -> bool {
+        PROPERTIES.iter().any(|info| info.name == property && self.force[info.number])
+    }
+
+    /// Returns the violations so far, oldest first.
+    pub fn violations(&self) -> &[Violation] {
+        &self.violations
+    }
+
+    /// Returns how often a KRaft controller has died, and how many quorum elections there were.
+    pub fn quorum_figures(&self) -> (u64, u64) {
+        self.quorum.figures()
+    }
+
+    /// Tells the checkers that a fault has made a node's wall clock jump or run at a different speed.
+    pub fn clock_is_moved(&mut self, node: NodeId) {
+        Arc::make_mut(&mut self.moved_clocks).insert(node);
+        self.clocks.on_change(node);
+    }
+
+    /// Checks the properties against what the last event changed. Returns quickly if nothing changed.
+    pub fn observe(&mut self, observed: Observed<'_>, nodes: &Nodes) {
+        self.role_or_isr_changed.clear();
+        if !self.on {
+            for (node, delivery) in observed.deliveries {
+                self.ledger.on_delivery(*node, delivery, observed.at, &self.history);
+                self.consumed.on_delivery(*node, delivery, nodes);
+            }
+            return;
+        }
+        let leading = observed.controller.and_then(|node| self.quorum.observe(node, nodes));
+        let quiet = leading.is_none()
+            && !(observed.controller.is_some() && self.unfenced_isr.is_behind(nodes))
+            && observed.marks.is_empty()
+            && observed.handed.is_empty()
+            && observed.deliveries.is_empty()
+            && observed.lives.is_empty()
+            && observed.spun.is_none()
+            && nodes.control_plane().partition_states_version() == self.history.states_version;
+        if quiet {
+            return;
+        }
+        let mut findings = Vec::new();
+        let (received, restored) =
+            (observed.deliveries, self.history.cleanups.with_originals(observed.deliveries));
+        let observed = Observed { deliveries: restored.as_deref().unwrap_or(received), ..observed };
+        self.check_event(observed, received, nodes, &mut findings);
+        self.check_quorum(observed, leading.as_ref(), nodes, &mut findings);
+        if let Some(mut full) = self.full.take() {
+            let fresh = findings.clone();
+            self.record_violations(findings, observed.at, observed.event);
+            full.compare(self, nodes, &observed, &fresh);
+            self.full = Some(full);
+        } else if !findings.is_empty() {
+            self.record_violations(findings, observed.at, observed.event);
+        }
+    }
+
+    /// Returns whether the event that was just observed may have changed a replica's role, leader epoch or ISR.
+    #[inline]
+    pub(crate) fn has_role_or_isr_changed(&self, observed: &Observed<'_>) -> bool {
+        if self.on { !self.role_or_isr_changed.is_empty() } else { !observed.marks.is_empty() }
+    }
+
+    /// Checks the properties after one event.
+    ///
+    /// The results that clients returned to their applications during the event are passed in two forms. In `received`
+    /// they are unchanged. In `observed`, each batch that compaction has rewritten has its original header.
+    fn check_event(
+        &mut self,
+        observed: Observed<'_>,
+        received: &[(NodeId, Delivery)],
+        nodes: &Nodes,
+        findings: &mut Vec<Finding>,
+    ) {
+        self.history.cleanups.tasks.clear();
+        for (client, handed) in observed.handed {
+            self.no_silent_gap.on_handed(*client, handed);
+            self.reset_for_cause.on_handed(*client, handed);
+            self.at_least_once.on_handed(*client, handed);
+            self.client_side.on_handed(*client, handed);
+            self.consumption.on_handed(*client, handed, nodes);
+            if let Handed::Deletion(partition, before) = handed {
+                let committed_log = self.history.committed_log_mut(*partition);
+                committed_log.ordered = committed_log.ordered.max(*before);
+            }
+            if let Handed::TopicDeletion(topic) = handed {
+                self.history.order_deletion(*topic);
+            }
+        }
+        self.forget_deleted_topics(nodes);
+        if let Some((node, Process::Broker(broker))) = observed.ended {
+            for (_, partition) in observed.marks.iter().filter(|(changed, _)| *changed == node) {
+                self.history.on_last_change(node, *partition, broker, nodes, observed.at);
+            }
+            self.history.on_broker_exit(node, broker);
+        }
+        for (node, process_event) in observed.lives {
+            self.history.on_process_event(*node, *process_event, nodes);
+            self.client_side.on_process_event(*node, *process_event);
+            if matches!(process_event, LifeEvent::Ended | LifeEvent::LostPower) {
+                self.ledger.on_end(*node, nodes.now);
+            }
+            if *process_event != LifeEvent::DiskDamaged {
+                self.no_silent_gap.on_process_event(*node);
+                self.reset_for_cause.on_process_event(*node);
+                self.consumption.on_process_event(*node);
+            }
+        }
+        let (at, event) = (observed.at, observed.event);
+        let Checks {
+            force,
+            role_or_isr_changed,
+            history,
+            ledger,
+            deletions,
+            reset_for_cause,
+            bounded_poll_rate,
+            groups,
+            at_least_once,
+            stable_offset_monotone,
+            moved_clocks,
+            accepted_requests,
+            external,
+            ..
+        } = self;
+        accepted_requests.observe(history, &mut Context { at, event, nodes, ledger, force, findings });
+        for (node, process_event) in observed.lives {
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            at_least_once.on_process_event(*node, *process_event, groups, history, &mut context);
+        }
+
+        if history.states_version != nodes.control_plane().partition_states_version()
+            || !deletions.partitions.is_empty()
+        {
+            for change in history.read_states(nodes, &deletions.partitions) {
+                ledger.transactions.partition_exists(change.partition);
+                let mut context = Context { at, event, nodes, ledger, force, findings };
+                let added = history.read_added(change.partition, nodes);
+                let committed_log = history.committed_log_mut(change.partition);
+                one_active_controller::on_state(&change, committed_log, &mut context);
+                isr_subset::on_state(committed_log, &added, &mut context);
+                eligible_isr::on_state(&change, committed_log, &mut context);
+                log_matching::on_state(committed_log, &mut context);
+                candidate_completeness::on_state(committed_log, &mut context);
+                quorum_superset::on_state(committed_log, &mut context);
+                let lost_before = committed_log.lost.len();
+                let missing = leader_completeness::on_state(committed_log, &mut context);
+                consistent_read::on_leader_without(&missing, committed_log, &mut context);
+                recheck_isr_members(lost_before, committed_log, &mut context);
+            }
+        }
+        if let Some((node, turns)) = observed.spun {
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            bounded_poll_rate.on_turns(node, turns, history, &mut context);
+        }
+        for (node, partition) in observed.marks {
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            external.on_replica_changed(*node, *partition, nodes);
+            if partition.topic.name() == OFFSETS_TOPIC {
+                groups.on_replica_changed(*node, *partition, history, &mut context);
+                at_least_once.on_commits(groups, history, &mut context);
+            }
+            let Some((change, view, committed_log, ever_deleted)) =
+                history.on_replica_changed(*node, *partition, nodes, at)
+            else {
+                role_or_isr_changed.push((*node, *partition));
+                stopped_in_turn::on_deletion(history.committed_log_mut(*partition), &mut context);
+                continue;
+            };
+            if change.role_changed || change.isr_changed || change.minimum_changed {
+                role_or_isr_changed.push((*node, *partition));
+            }
+            if view.role == Role::Leader && ledger.awaits_appends(*partition) {
+                ledger.on_append(
+                    *partition,
+                    committed_log.replicas[change.index].batches.iter_from(change.kept),
+                );
+            }
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            isr_shrinks::on_change(&change, &view, moved_clocks, committed_log, &mut context);
+            check_change(&change, &view, committed_log, ever_deleted, &mut context);
+            reset_for_cause.on_change(&change, committed_log);
+            stable_offset_monotone.on_change(&change, &view, committed_log, &mut context);
+        }
+        for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
+            if self.take_if_of_deleted_topic((*node, delivery), &observed, nodes, findings) {
+                self.deletions.deliveries.push(index);
+                continue;
+            }
+            let Checks {
+                force,
+                history,
+                ledger,
+                end_offset_monotone,
+                definite_error,
+                no_silent_gap,
+                reset_for_cause,
+                groups,
+                one_member_per_instance,
+                at_least_once,
+                client_side,
+                consumed,
+                readers,
+                consumption,
+                ..
+            } = self;
+            if let Some(seek) = client_side::own_seek(*node, delivery, nodes) {
+                no_silent_gap.on_handed(*node, &seek);
+                reset_for_cause.on_handed(*node, &seek);
+                client_side.on_handed(*node, &seek);
+            }
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            read_below_high_watermark::on_delivery(*node, delivery, history, &mut context);
+            let differs = offset_unique::on_delivery(*node, delivery, history, &mut context);
+            client_side.on_delivery(*node, delivery, differs, history);
+            consistent_read::on_delivery(delivery, history, &mut context);
+            no_silent_gap.on_delivery(*node, delivery, history, &mut context);
+            reset_for_cause.on_delivery(*node, delivery, history, &mut context);
+            end_offset_monotone.on_delivery(*node, delivery, history, &mut context);
+            start_is_told::on_delivery(*node, delivery, end_offset_monotone, history, &mut context);
+            definite_error.on_delivery(*node, delivery, history, &mut context);
+            single_owner::on_delivery(*node, delivery, history, &mut context);
+            lost_heartbeat::on_delivery(*node, delivery, history, &mut context);
+            committed_offset_owner::on_delivery(*node, delivery, groups, history, &mut context);
+            one_member_per_instance.on_delivery(*node, delivery, history, &mut context);
+            at_least_once.on_delivery(*node, &received[index].1, history, nodes);
+            ledger.on_delivery(*node, delivery, at, history);
+            readers.on_delivery(*node, &received[index].1, history, consumed, nodes);
+            consumed.on_delivery(*node, &received[index].1, nodes);
+            consumption.on_delivery(*node, &received[index].1, history, ledger, nodes);
+            let mut context = Context { at, event, nodes, ledger, force, findings };
+            acked_durable::on_delivery(delivery, history, &mut context);
+            producer_order::on_delivery(*node, delivery, history, &mut context);
+            committed_read::on_delivery(*node, delivery, history, &mut context);
+            fenced_producer::on_delivery(delivery, history, &mut context);
+        }
+    }
+
+    /// Checks the properties that can be decided only at the end of the run.
+    pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &audit::Audit) {
+        let mut findings = Vec::new();
+        let Checks { force, history, ledger, groups, consumed, clocks, shares, .. } = self;
+        let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
+        acked_durable::finish(audit, history, &mut context);
+        definite_error::finish(audit, history, &mut context);
+        isr_refills::finish(history, &mut context);
+        high_watermark_arrives::finish(history, &mut context);
+        log_start_arrives::finish(history, &mut context);
+        leader_arrives::finish(history, &mut context);
+        sends_are_answered::finish(history, &mut context);
+        consumers_arrive::finish(history, &mut context);
+        group_converges::finish(groups, history, &mut context);
+        consumer_progress::finish(groups, history, &mut context);
+        fetch_progress::finish(history, &mut context);
+        shares.finish(history, &mut context);
+        metadata_arrives::finish(&mut context);
+        whole_transaction::finish(audit, consumed, history, clocks, &mut context);
+        stable_offset_arrives::finish(history, &mut context);
+        committed_read::finish(&audit.written, &mut context);
+        exactly_one_result::finish(&audit.written, history, &mut context);
+        audit.application.iter().for_each(|account| account.check(&mut context));
+        self.record_violations(findings, at, event);
+        if let Some(full) = &self.full {
+            full.finish(self);
+        }
+    }
+
+    /// Frees the memory that only the per-event checks need. This leaves room for the next step, which determines the
+    /// final state of every record.
+    pub(crate) fn run_is_over(&mut self) {
+        if self.full.is_none() {
+            self.history.forget_links();
+        }
+    }
+
+    fn record_violations(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
+        for finding in findings {
+            let Finding { property, partition, offset, report } = finding;
+            if Arc::make_mut(&mut self.found).insert((property, partition, offset)) {
+                let violation = Violation { property, partition, offset, at, event, report };
+                Arc::make_mut(&mut self.violations).push(violation);
+            }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! `producer-order`: a partition stores the records of one producer in the order in which they were sent.
+//!
+//! The checker uses the acknowledgements: of two acknowledged records, the one that was sent first must have the lower
+//! offset.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::ledger::Ledger;
+use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
+use crate::observers::checkers::memory::history::History;
+use kafka::collections::Collect;
+use kafka::command::{Delivery, SendId};
+use kafka::era::Release;
+use kafka::ids::{NodeId, Offset};
+use kafka::log::partition_log::BatchInfo;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::producer_order as usize,
+    name: "producer-order",
+    claim: "a partition stores the acknowledged records of one producer in the order in which they were sent",
+    broken: "acknowledged records are stored in a different order than they were sent",
+    also_called: "the property is also called PerProducerOrder; Jepsen calls a violation `nonmonotonic-send`",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "",
+    excused: "the property does not apply to a producer without idempotence that retries and has several \
+         requests in flight (unless the scenario enables this property)",
+};
+
+pub(in crate::observers::checkers) fn on_delivery(
+    node: NodeId,
+    delivery: &Delivery,
+    history: &mut History,
+    context: &mut Context<'_>,
+) {
+    let Delivery::Acked { send, partition, base_offset: Some(offset), .. } = delivery else { return };
+    if !context.ledger.keeps_order(node) {
+        return;
+    }
+    let committed_log = history.committed_log_mut(*partition);
+    // Find the record's position in the list of acknowledged records. The list is in `send()` order across all
+    // producers, so the position is usually at or near the end.
+    let place = committed_log.sent.partition_point(|(_, known, _)| known < send);
+    let same = |(producer, _, _): &(NodeId, SendId, Offset)| *producer == node;
+    let before = (0..place).rev().filter_map(|index| committed_log.sent.get(index).copied()).find(same);
+    let after = committed_log.sent.iter_from(place).copied().find(same);
+    committed_log.sent.insert(place, (node, *send, *offset));
+    if committed_log.sent.len().is_multiple_of(PRUNE_EVERY) {
+        prune_sent(committed_log, context.ledger);
+    }
+    let committed_log = &*committed_log;
+    for (neighbour, is_earlier) in [(before, true), (after, false)] {
+        let Some((_, other, at)) = neighbour else { continue };
+        let in_order = if is_earlier { at < *offset } else { at > *offset };
+        // Check the order of two records only if some replica's log contains both. A deposed leader may have
+        // acknowledged a record and then lost it, and a lost record has no order relative to later records.
+        if in_order || !are_in_one_log(other, *send, committed_log, context) {
+            continue;
+        }
+        let (earlier, later) = ((other, at), (*send, *offset));
+        let (earlier, later) = if is_earlier { (earlier, later) } else { (later, earlier) };
+        let name = |(send, offset)| {
+            context.ledger.get(send).map_or("a record".into(), |entry| entry.called_at(offset))
+        };
+        let (earlier_record, later_record) = (name(earlier), name(later));
+        let producer = context.nodes.name(node).to_owned();
+        context.find(&INFO, committed_log, *offset, || {
+            vec![format!(
+                "{partition}: {producer} sent {earlier_record} before {later_record}, but the log has them \
+                 in reverse order."
+            )]
+        });
+    }
+}
+
+/// Checks two acknowledged batches of an external client, which are given in the order in which they were sent.
+pub(in crate::observers::checkers) fn on_external_batches(
+    node: NodeId,
+    [earlier, later]: [BatchInfo; 2],
+    committed_log: &CommittedLog,
+    context: &mut Context<'_>,
+) {
+    if earlier.base_offset <= later.base_offset || !has_both(committed_log, &earlier, &later) {
+        return;
+    }
+    let (partition, producer) = (committed_log.partition, context.nodes.name(node).to_owned());
+    let (earlier_offset, later_offset) = (earlier.base_offset, later.base_offset);
+    context.find(&INFO, committed_log, later_offset, || {
+        vec![format!(
+            "{partition}: {producer} sent the batch at offset {earlier_offset} before the batch at offset \
+             {later_offset}."
+        )]
+    });
+}
+
+/// Limits the memory that the `producer-order` check uses. The list of acknowledged records, `CommittedLog::sent`, is
+/// pruned whenever its length reaches a multiple of this number.
+const PRUNE_EVERY: usize = 128;
+
+/// Removes the acknowledged records that the `producer-order` check no longer needs from `CommittedLog::sent`.
+///
+/// The check compares a record only with its two neighbours in the producer's `send()` order. It therefore needs only
+/// one acknowledged record from before the producer's oldest pending `send()`: the last one.
+fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
+    let producers: BTreeSet<NodeId> = committed_log.sent.iter().map(|(producer, ..)| *producer).collect_set();
+    let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
+    for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
+        first_open.entry(send.producer).or_insert(send.id);
+        // Stop as soon as the oldest pending `send()` call of every producer has been found. Later calls are not
+        // needed, and the list of pending calls can be very long.
+        if first_open.len() == producers.len() {
+            break;
+        }
+    }
+    let mut last_completed: BTreeMap<NodeId, SendId> = BTreeMap::new();
+    for (producer, send, _) in committed_log.sent.iter() {
+        if first_open.get(producer).is_none_or(|open| send < open) {
+            last_completed.insert(*producer, *send);
+        }
+    }
+    let is_of_use = |(producer, send, _): &&(NodeId, SendId, Offset)| {
+        last_completed.get(producer).is_none_or(|completed| send >= completed)
+    };
+    committed_log.sent = committed_log.sent.iter().filter(is_of_use).copied().collect();
+}
+
+/// Returns whether the records of the two `send()` calls `one` and `two` are both in the log of a single replica.
+fn are_in_one_log(one: SendId, two: SendId, committed_log: &CommittedLog, context: &Context<'_>) -> bool {
+    let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
+    let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
+    has_both(committed_log, &one, &two)
+}
+
+/// Returns whether two batches are both in the log of a single replica.
+fn has_both(committed_log: &CommittedLog, one: &BatchInfo, two: &BatchInfo) -> bool {
+    let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
+    committed_log.replicas.iter().any(|seen| holds(&seen.batches, one) && holds(&seen.batches, two))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::facts::Handed;
+    use crate::base::record_name::RecordName;
+    use kafka::ids::TopicPartition;
+    use kafka::time::Time;
+
+    #[test]
+    fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {
+        // The test makes nine `send()` calls: producer 1 makes the odd-numbered calls, and producer 2 the even-numbered
+        // ones. All calls except call 6 are acknowledged.
+        let partition = TopicPartition::new("orders", 0);
+        let (mut committed_log, mut ledger) = (CommittedLog::new(partition), Ledger::default());
+        for id in 1..10 {
+            let (producer, send) = (NodeId(2 - id as u16 % 2), SendId(id));
+            let handed = Handed::Records { send, partition, record: RecordName::Bytes(1), count: 1 };
+            ledger.on_handed(producer, &handed, Time::ZERO);
+            if id != 6 {
+                let acked =
+                    Delivery::Acked { send, partition, base_offset: None, broker: kafka::ids::BrokerId(1) };
+                ledger.on_delivery(producer, &acked, Time::ZERO, &History::default());
+                committed_log.sent.push((producer, send, Offset(id as i64)));
+            }
+        }
+        prune_sent(&mut committed_log, &ledger);
+        assert!(committed_log.sent.iter().map(|(_, send, _)| send.0).eq([4, 8, 9]));
+    }
+}

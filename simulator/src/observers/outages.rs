@@ -1,0 +1,547 @@
+//! Measures how long each partition was in one of three kinds of outage:
+//!
+//! - It had no leader.
+//! - It had fewer in-sync replicas than `min.insync.replicas`.
+//! - No member of a consumer group was reading it: see [`Unread`].
+//!
+//! Outages are measured as clients experience them, from the start of the scenario's steps:
+//!
+//! - A partition *has a leader* while its most recently elected leader is available. That broker must be running,
+//!   consider itself the leader, and be reachable by a client. The outage starts when the broker is killed, paused or
+//!   disconnected from every client. It ends when a new leader takes over or the same one resumes.
+//! - A replica is *in sync* while it is in the leader's ISR, its broker is running, and the leader can reach it. A dead
+//!   broker that is still in the ISR does not count. While the leader waits for it, no `acks=all` write can be
+//!   acknowledged.
+//! - `min.insync.replicas` is the effective value, given the Kafka release and the topic's number of replicas.
+//!
+//! `errors.rs` and `elections.rs` collect the causes of outages.
+//!
+//! Kafka's own metrics react later. `OfflinePartitionsCount` rises only when the leader's ZooKeeper session expires,
+//! and only briefly if another replica can lead. `UnderMinIsrPartitionCount` relies on the ISR, which keeps a dead
+//! broker until its session expires or `replica.lag.time.max.ms` passes. Only leaders report that metric, so it omits
+//! partitions without a leader.
+//!
+//! This module does not measure slow leaders or partitions that never had a leader. It also ignores the effect of held
+//! or dropped messages on a leader. Nothing is measured if the checkers are disabled. The measurements do not affect
+//! the hash of a run.
+
+mod elections;
+mod errors;
+mod readers;
+
+#[cfg(feature = "cli")]
+pub use errors::{coordinator_partition, replication_setting};
+pub use readers::Unread;
+
+use crate::base::facts::LifeEvent;
+use crate::base::nodes::{Nodes, Process, Status};
+use crate::engine::net::link::Links;
+use elections::{BlockedElections, NoElection};
+use errors::{Cause, ClientErrors};
+use kafka::broker::replica::view::Role;
+use kafka::command::Delivery;
+use kafka::coordinator::is_internal;
+use kafka::ids::{LeaderEpoch, NodeId, TopicPartition};
+use kafka::messages::Response;
+use kafka::partition_map::PartitionMap;
+use kafka::time::{Micros, Time};
+use readers::Readers;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// How long one partition, or several partitions combined, had no leader or fewer in-sync replicas than
+/// `min.insync.replicas`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub struct Outage {
+    /// The total time during which the partition had no leader.
+    pub leaderless: Micros,
+    /// The longest continuous time without a leader.
+    pub longest_leaderless: Micros,
+    /// The total time with fewer in-sync replicas than `min.insync.replicas`, with or without a leader.
+    pub below_min_isr: Micros,
+    /// The longest continuous time with fewer in-sync replicas than `min.insync.replicas`.
+    pub longest_below_min_isr: Micros,
+    /// The highest value that `min.insync.replicas` had for the partition. If the value is 1, the partition was below
+    /// `min.insync.replicas` only while it had no leader.
+    pub highest_minimum: usize,
+}
+
+impl Outage {
+    /// Returns true if the partition never lacked a leader and never had fewer in-sync replicas than
+    /// `min.insync.replicas`.
+    pub fn is_none(&self) -> bool {
+        self.leaderless == Micros::ZERO && self.below_min_isr == Micros::ZERO
+    }
+}
+
+/// Tracks the outages of each partition. In an outage, the partition has no leader, too few in-sync replicas, or no
+/// consumer group member that reads it.
+#[derive(Clone, Default, Debug)]
+pub struct Outages {
+    partitions: Arc<PartitionMap<Partition>>,
+    readers: Readers,
+    pub errors: ClientErrors,
+    blocked_elections: BlockedElections,
+    /// Whether any network link between two nodes is cut.
+    any_cut: bool,
+}
+
+/// The leader and ISR of one partition, as needed to measure how long it is unavailable.
+#[derive(Clone, Debug)]
+struct Partition {
+    /// The partition's current leader, or its last leader if it has none now.
+    leader: NodeId,
+    /// The leader epoch of the partition's most recent leader.
+    epoch: LeaderEpoch,
+    /// Whether the partition's most recent leader still considers itself the leader. The value is meaningful only while
+    /// that broker is running.
+    leads: bool,
+    /// Whether the topic is being deleted, in which case no outage is counted.
+    is_deleted: bool,
+    /// The partition's ISR, as its leader sees it.
+    isr: Vec<NodeId>,
+    /// The value of `min.insync.replicas` that the leader uses for the partition.
+    minimum: usize,
+    highest_minimum: usize,
+    leaderless: Stopwatch,
+    below_min_isr: Stopwatch,
+}
+
+/// A stopwatch that measures how long a condition is true, such as a partition having no leader.
+#[derive(Copy, Clone, Default, Debug)]
+struct Stopwatch {
+    since: Option<Time>,
+    total: Micros,
+    longest: Micros,
+}
+
+impl Stopwatch {
+    fn set(&mut self, runs: bool, now: Time) {
+        if runs != self.since.is_some() {
+            (self.total, self.longest) = self.read(now);
+            self.since = runs.then_some(now);
+        }
+    }
+
+    /// Returns how long the measured condition has been true: in total, and for the longest continuous period.
+    fn read(&self, now: Time) -> (Micros, Micros) {
+        let current = self.since.map_or(Micros::ZERO, |since| now.since(since));
+        (self.total + current, self.longest.max(current))
+    }
+
+    fn restart(&mut self, now: Time) {
+        *self = Stopwatch { since: self.since.map(|_| now), ..Stopwatch::default() };
+    }
+}
+
+/// The inputs for deciding whether a partition is available: which nodes are running, and which network links are cut.
+#[derive(Copy, Clone)]
+struct Context<'a> {
+    nodes: &'a Nodes,
+    links: &'a Links,
+    any_cut: bool,
+}
+
+impl Context<'_> {
+    fn runs(self, node: NodeId) -> bool {
+        self.nodes.slot(node).status == Status::Up
+    }
+
+    /// Returns whether two nodes can reach each other.
+    fn can_communicate(self, one: NodeId, other: NodeId) -> bool {
+        !self.any_cut || !(self.links.is_cut(one, other) || self.links.is_cut(other, one))
+    }
+
+    /// Returns whether any client can reach this broker, or true if there are no clients.
+    fn is_reachable(self, broker: NodeId) -> bool {
+        if !self.any_cut {
+            return true;
+        }
+        let nodes = (0..self.nodes.slots.len()).map(|index| NodeId(index as u16));
+        let is_client = |node: &NodeId| {
+            matches!(*self.nodes.slot(*node).process, Process::Producer(_) | Process::Consumer(_))
+        };
+        let mut clients = nodes.filter(is_client).peekable();
+        clients.peek().is_none() || clients.any(|client| self.can_communicate(client, broker))
+    }
+}
+
+impl Partition {
+    fn has_leader(&self, context: Context<'_>) -> bool {
+        self.leads && context.runs(self.leader) && context.is_reachable(self.leader)
+    }
+
+    fn in_sync(&self, context: Context<'_>) -> usize {
+        let is_in_sync =
+            |member: &&NodeId| context.runs(**member) && context.can_communicate(self.leader, **member);
+        self.isr.iter().filter(is_in_sync).count()
+    }
+
+    fn update(&mut self, context: Context<'_>) {
+        let now = context.nodes.now;
+        self.leaderless.set(!self.is_deleted && !self.has_leader(context), now);
+        self.below_min_isr.set(!self.is_deleted && self.in_sync(context) < self.minimum, now);
+    }
+
+    fn outage(&self, now: Time) -> Outage {
+        let (leaderless, longest_leaderless) = self.leaderless.read(now);
+        let (below_min_isr, longest_below_min_isr) = self.below_min_isr.read(now);
+        let highest_minimum = self.highest_minimum;
+        Outage { leaderless, longest_leaderless, below_min_isr, longest_below_min_isr, highest_minimum }
+    }
+}
+
+impl Outages {
+    /// Resets all outage measurements when the scenario's steps start, so that the cluster's startup does not count.
+    pub fn begin(&mut self, now: Time) {
+        for partition in Arc::make_mut(&mut self.partitions).values_mut() {
+            partition.leaderless.restart(now);
+            partition.below_min_isr.restart(now);
+        }
+        self.readers.begin(now);
+        (self.errors, self.blocked_elections) = Default::default();
+    }
+
+    /// Stores the errors of a response, if a producer or a consumer receives it.
+    #[inline]
+    pub(crate) fn observe_response(&mut self, receiver: NodeId, response: &Response, nodes: &Nodes) {
+        if matches!(*nodes.slot(receiver).process, Process::Producer(_) | Process::Consumer(_)) {
+            self.errors.on_response(receiver, response, nodes);
+        }
+    }
+
+    /// Returns each reason why the cluster could not elect a leader while a partition had none.
+    pub fn blocked_elections(&self, now: Time) -> BTreeSet<NoElection> {
+        self.blocked_elections.all(now)
+    }
+
+    /// Says why a partition that has no leader does not get one, if that is established.
+    pub(crate) fn why_leaderless(
+        &self,
+        partition: TopicPartition,
+        nodes: &Nodes,
+        links: &Links,
+    ) -> Option<String> {
+        let blocked = NoElection::of(Context { nodes, links, any_cut: self.any_cut });
+        blocked
+            .map(|reason| reason.to_string())
+            .or_else(|| Some(Cause::offline(nodes, partition)?.to_string()))
+    }
+
+    fn update_elections(&mut self, context: Context<'_>) {
+        let needs_election = || self.partitions.iter().any(|(_, it)| it.leaderless.since.is_some());
+        let reason = NoElection::of(context).filter(|_| needs_election());
+        self.blocked_elections.set(reason, context.nodes.now);
+    }
+
+    /// Returns every partition that a consumer group was not reading for some time, up to `now`.
+    pub fn unread(&self, now: Time) -> impl Iterator<Item = Unread> {
+        self.readers.unread(now)
+    }
+
+    /// Returns the start of the current period in which no member of a group reads a partition, if there is one.
+    pub(crate) fn unread_since(&self, group: &Arc<str>, partition: TopicPartition) -> Option<Time> {
+        self.readers.unread_since(group, partition)
+    }
+
+    /// Returns a partition's outage times up to `now`.
+    pub fn of(&self, partition: TopicPartition, now: Time) -> Outage {
+        self.partitions.get(partition).map_or(Outage::default(), |partition| partition.outage(now))
+    }
+
+    /// Returns the outage times up to `now` of every partition, except those of internal topics.
+    pub fn all(&self, now: Time) -> impl Iterator<Item = (TopicPartition, Outage)> {
+        let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
+        own.map(move |(partition, kept)| (partition, kept.outage(now)))
+    }
+
+    /// Returns the partitions that currently have had no leader for at least `span`.
+    pub fn leaderless_for(&self, span: Micros, now: Time) -> impl Iterator<Item = TopicPartition> {
+        let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
+        let still =
+            own.filter(move |(_, kept)| kept.leaderless.since.is_some_and(|since| since + span <= now));
+        still.map(|(partition, _)| partition)
+    }
+
+    /// Returns the partition with the longest continuous time without a leader, if any. The first partition wins a tie.
+    pub fn longest_leaderless(&self, now: Time) -> Option<(TopicPartition, Outage)> {
+        worst(self.all(now), |outage| outage.longest_leaderless)
+    }
+
+    /// Returns the partition with the longest continuous time below `min.insync.replicas`, if any. The first partition
+    /// wins a tie.
+    pub fn longest_below_min_isr(&self, now: Time) -> Option<(TopicPartition, Outage)> {
+        worst(self.all(now), |outage| outage.longest_below_min_isr)
+    }
+
+    /// Returns the combined outage times of all partitions except those of internal topics: total times are summed, and
+    /// longest times are the maximum.
+    pub fn total(&self, now: Time) -> Outage {
+        self.all(now).fold(Outage::default(), |all, (_, one)| Outage {
+            leaderless: all.leaderless + one.leaderless,
+            longest_leaderless: all.longest_leaderless.max(one.longest_leaderless),
+            below_min_isr: all.below_min_isr + one.below_min_isr,
+            longest_below_min_isr: all.longest_below_min_isr.max(one.longest_below_min_isr),
+            highest_minimum: all.highest_minimum.max(one.highest_minimum),
+        })
+    }
+
+    /// Updates the measurements of how long each partition is unavailable. Called after an event.
+    ///
+    /// `changed` lists the replicas whose role (leader or follower), ISR or `min.insync.replicas` changed in the event.
+    /// `process_events` lists the processes that started or stopped in the event.
+    #[inline]
+    pub(crate) fn observe(
+        &mut self,
+        changed: &[(NodeId, TopicPartition)],
+        process_events: &[(NodeId, LifeEvent)],
+        nodes: &Nodes,
+        links: &Links,
+    ) {
+        if !changed.is_empty() || !process_events.is_empty() {
+            self.update(changed, process_events, Context { nodes, links, any_cut: self.any_cut });
+        }
+    }
+
+    /// Updates the measurements of how long each partition was not read by its consumer group. Does nothing unless a
+    /// rebalance in the latest event assigned or revoked partitions.
+    #[inline]
+    pub(crate) fn observe_groups(&mut self, deliveries: &[(NodeId, Delivery)], nodes: &Nodes, links: &Links) {
+        let rebalances =
+            deliveries.iter().filter(|(_, delivery)| matches!(delivery, Delivery::Rebalanced(_)));
+        let mut rebalances = rebalances.peekable();
+        if rebalances.peek().is_some() {
+            let context = Context { nodes, links, any_cut: self.any_cut };
+            rebalances.for_each(|(node, delivery)| self.readers.on_delivery(*node, delivery, context));
+            self.readers.update(&self.partitions, context);
+        }
+    }
+
+    /// Rechecks the availability of every partition after a process was paused or resumed, or a network link was cut or
+    /// restored.
+    pub(crate) fn update_all(&mut self, nodes: &Nodes, links: &Links) {
+        self.any_cut = links.any_cut();
+        let context = Context { nodes, links, any_cut: self.any_cut };
+        Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.update(context));
+        self.readers.update(&self.partitions, context);
+        self.update_elections(context);
+    }
+
+    fn update(
+        &mut self,
+        changed: &[(NodeId, TopicPartition)],
+        process_events: &[(NodeId, LifeEvent)],
+        context: Context<'_>,
+    ) {
+        let partitions = Arc::make_mut(&mut self.partitions);
+        for (node, partition) in changed {
+            update_partition(partitions, *node, *partition, context);
+        }
+        let is_broker = |node: NodeId| matches!(*context.nodes.slot(node).process, Process::Broker(_));
+        for (node, process_event) in process_events.iter().filter(|(node, _)| is_broker(*node)) {
+            if *process_event == LifeEvent::DiskDamaged {
+                continue;
+            }
+            for partition in partitions.values_mut() {
+                // A broker that has just started leads no partition until the controller makes it a leader.
+                partition.leads &= partition.leader != *node;
+                partition.update(context);
+            }
+        }
+        if !process_events.is_empty() {
+            self.update_elections(context);
+        }
+        if !self.readers.is_empty() && (context.any_cut || !process_events.is_empty()) {
+            self.readers.on_process_events(process_events);
+            self.readers.update(&self.partitions, context);
+        }
+    }
+}
+
+/// Updates the leader and ISR that are tracked for a partition's outage measurements. The new values are read from the
+/// partition's replica on the broker `node`.
+fn update_partition(
+    partitions: &mut PartitionMap<Partition>,
+    node: NodeId,
+    of: TopicPartition,
+    context: Context<'_>,
+) {
+    let replica = context.nodes.broker(node).and_then(|broker| broker.replica(of));
+    let known = partitions.get_mut(of);
+    match replica.filter(|view| view.role == Role::Leader) {
+        Some(view)
+            if known.as_ref().is_none_or(|known| known.is_deleted || known.epoch <= view.leader_epoch) =>
+        {
+            let isr = view.isr.iter().filter_map(|member| context.nodes.broker_node(*member)).collect();
+            let (leaderless, below_min_isr, highest) = known.map_or_else(Default::default, |known| {
+                (known.leaderless, known.below_min_isr, known.highest_minimum)
+            });
+            let partition = Partition {
+                leader: node,
+                epoch: view.leader_epoch,
+                leads: true,
+                is_deleted: false,
+                isr,
+                minimum: view.min_insync_replicas,
+                highest_minimum: highest.max(view.min_insync_replicas),
+                leaderless,
+                below_min_isr,
+            };
+            partitions.insert(of, partition);
+        }
+        None => {
+            let Some(known) = known.filter(|known| known.leader == node) else { return };
+            known.leads = false;
+            known.is_deleted |= context.nodes.control_plane().is_being_deleted(of.topic);
+        }
+        // Ignore a broker that still acts as the partition's leader because it has not yet learned of a newer leader
+        // epoch.
+        Some(_) => return,
+    }
+    partitions.get_mut(of).expect("the partition is already tracked").update(context);
+}
+
+fn worst(
+    all: impl Iterator<Item = (TopicPartition, Outage)>,
+    by: impl Fn(&Outage) -> Micros,
+) -> Option<(TopicPartition, Outage)> {
+    let mut worst: Option<(TopicPartition, Outage)> = None;
+    for (partition, outage) in all {
+        if by(&outage) > worst.map_or(Micros::ZERO, |(_, worst)| by(&worst)) {
+            worst = Some((partition, outage));
+        }
+    }
+    worst
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenarios::parse::parse;
+    use crate::scenarios::run::{RunResult, run, run_watched};
+    use crate::scenarios::source::Source;
+    use crate::scenarios::validate::validate;
+    use crate::simulation::World;
+    use std::collections::BTreeMap;
+
+    fn ready(settings: &str, steps: &str) -> crate::scenarios::validate::ValidScenario {
+        let text = format!(
+            r#"{{ "title": "t", "cluster": {{ "brokers": 3, "controller_at": "broker-2",
+                "settings": {{ "offsets.topic.num.partitions": 1, "auto.leader.rebalance.enable": false{settings} }},
+                "topics": {{ "t": {{ "assignment": [[0, 1], [2, 1]], "min.insync.replicas": 2 }},
+                    "u": {{ "assignment": [[0, 1, 2]], "min.insync.replicas": 2 }} }} }},
+                "steps": [{steps}], "may_miss": true, "verdicts": {{ "2.8": "holds" }} }}"#
+        );
+        validate(parse(Source::of("t.json", &text)).unwrap(), None, &[]).unwrap()
+    }
+
+    fn result(steps: &str) -> RunResult {
+        let ready = ready("", steps);
+        let result = run(&ready, &ready.eras[0], 0, false).unwrap();
+        assert!(result.unmet.is_none(), "{}", result.unmet.unwrap());
+        result
+    }
+
+    fn partitions() -> [TopicPartition; 3] {
+        [TopicPartition::new("t", 0), TopicPartition::new("t", 1), TopicPartition::new("u", 0)]
+    }
+
+    /// Returns two durations for each partition, in whole seconds: the time without a leader, and the time below
+    /// `min.insync.replicas`.
+    fn seconds(result: &RunResult) -> [(u64, u64); 3] {
+        partitions().map(|partition| {
+            let outage = result.world.outages.of(partition, result.ended);
+            (outage.leaderless.0 / 1_000_000, outage.below_min_isr.0 / 1_000_000)
+        })
+    }
+
+    #[test]
+    fn a_partition_waits_for_its_next_leader_from_the_kill_on() {
+        let result = result(
+            r#"{ "kill": "broker-0" }, { "run_until": { "leader": { "of": "t-0", "is": "broker-1" } } },
+               { "run_for": "5s" }"#,
+        );
+        let session = 17;
+        // After the broker is killed, partition `t-0` has one of its two replicas left, so it is immediately below
+        // `min.insync.replicas`. Partition `u-0` has two of its three replicas left, which satisfies
+        // `min.insync.replicas`.
+        assert_eq!(seconds(&result), [(session, session + 5), (0, 0), (session, 0)]);
+        let (worst, _) = result.world.outages.longest_leaderless(result.ended).unwrap();
+        assert_eq!(worst, TopicPartition::new("t", 0));
+        let total = result.world.outages.total(result.ended);
+        assert_eq!(total.leaderless.0 / 1_000_000, 2 * session);
+        assert_eq!(total.longest_leaderless.0 / 1_000_000, session);
+    }
+
+    #[test]
+    fn a_paused_or_unreachable_broker_causes_an_outage() {
+        let paused = result(
+            r#"{ "pause": "broker-0" }, { "run_for": "2s" }, { "resume": "broker-0" }, { "run_for": "1s" },
+               { "pause": "broker-1" }, { "run_for": "3s" }, { "resume": "broker-1" }"#,
+        );
+        assert_eq!(seconds(&paused), [(2, 5), (0, 3), (2, 0)]);
+        let cut = result(
+            r#"{ "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+               { "cut": { "from": "broker-0", "to": "producer-1" } }, { "run_for": "2s" },
+               { "heal": { "from": "broker-0", "to": "producer-1" } }, { "run_for": "1s" },
+               { "cut": { "from": "broker-0", "to": "broker-1", "one_way": true } }, { "run_for": "3s" },
+               { "heal": { "from": "broker-0", "to": "broker-1" } }, { "run_for": "10s" }"#,
+        );
+        assert_eq!(seconds(&cut), [(2, 3), (0, 0), (2, 0)]);
+    }
+
+    #[test]
+    fn a_minimum_counts_from_when_it_is_set() {
+        let result = result(
+            r#"{ "run_for": "1s" }, { "set": { "topic": "t", "settings": { "min.insync.replicas": 3 } } },
+               { "run_for": "4s" }, { "set": { "topic": "t", "settings": { "min.insync.replicas": 1 } } },
+               { "run_for": "1s" }, { "delete_topic": { "topic": "t" } }, { "run_for": "9s" }"#,
+        );
+        // A deleted topic causes no outage.
+        assert_eq!(seconds(&result), [(0, 4), (0, 4), (0, 0)]);
+    }
+
+    /// Returns whether the partition has a leader, by inspecting the brokers directly. `newest` is the highest leader
+    /// epoch seen so far. A running broker counts as the leader only if its epoch is at least `newest`.
+    fn has_leader(world: &World, partition: TopicPartition, newest: &mut LeaderEpoch) -> bool {
+        let leaders = world.nodes.brokers().filter_map(|(node, broker)| {
+            let view = broker.replica(partition).filter(|view| view.role == Role::Leader)?;
+            Some((view.leader_epoch, node))
+        });
+        let Some((epoch, node)) = leaders.max() else { return false };
+        let is_newest = epoch >= *newest;
+        *newest = epoch.max(*newest);
+        is_newest && world.nodes.slot(node).status == Status::Up
+    }
+
+    #[test]
+    fn incremental_tracking_matches_a_check_after_every_event() {
+        let ready = ready(
+            r#", "replica.lag.time.max.ms": 5000"#,
+            r#"{ "workload": { "to": "t", "every": "100ms", "for": "60s" } }, { "run_for": "1s" },
+               { "shutdown": "broker-0" }, { "run_for": "2s" }, { "restart": "broker-0" }, { "run_for": "8s" },
+               { "elect_preferred": ["t-0", "t-1", "u-0"] }, { "run_for": "2s" }, { "pause": "broker-0" },
+               { "run_for": "25s" }, { "resume": "broker-0" }, { "run_for": "9s" }, { "kill": "broker-2" },
+               { "run_for": "1s" }, { "restart": "broker-2" }, { "run_for": "9s" },
+               { "reassign": { "t-0": [2, 1], "t-1": [0, 1] } }, { "run_for": "9s" }"#,
+        );
+        for seed in 0..3 {
+            let mut newest: BTreeMap<TopicPartition, LeaderEpoch> = BTreeMap::new();
+            let mut outages = 0;
+            let mut compare = |world: &World| {
+                for partition in partitions() {
+                    let known = newest.entry(partition).or_insert(LeaderEpoch(0));
+                    let has = has_leader(world, partition, known);
+                    let seen = world.outages.partitions.get(partition);
+                    let counted = seen.is_some_and(|partition| partition.leaderless.since.is_none());
+                    assert_eq!(has, counted, "{partition} at {} us: {seen:?}", world.now().0);
+                    outages += u32::from(!has);
+                }
+                true
+            };
+            let result = run_watched(&ready, &ready.eras[0], seed, false, &mut compare).unwrap();
+            assert!(result.unmet.is_none(), "{}", result.unmet.unwrap());
+            assert!(outages > 0);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! The parts of a run's timeline that the views of single subjects need: links, timers, groups, transactions, the
+//! metadata quorum, log storage and load.
+//!
+//! An event changes only the node that handles it, so only that node is read afterwards. Timers, write-back and load
+//! change with time alone, and are read whenever the metrics are sampled.
+
+mod batches;
+mod consumers;
+mod coordinators;
+mod quorum;
+mod shares;
+mod storage;
+mod timers;
+
+pub use batches::Batch;
+pub use storage::Storage;
+
+use super::Series;
+use crate::base::facts::EventId;
+use crate::base::nodes::Nodes;
+use crate::engine::disk::SimDisk;
+use crate::engine::load::{ByActivity, PendingRequest, Usage};
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::time::Timestamp;
+use std::collections::BTreeMap;
+
+/// The state of the machines and of the network, which the processes do not hold.
+pub trait Machines {
+    fn disk(&self, node: NodeId) -> &SimDisk;
+    fn wall_clock(&self, node: NodeId) -> Timestamp;
+    /// Returns whether the node's process is in a busy loop.
+    fn spins(&self, node: NodeId) -> bool;
+    /// Returns the use of a broker's threads and queues, if its machine is described.
+    fn usage(&self, node: NodeId) -> Option<Usage>;
+    /// Returns the first `most` requests that a broker's handler threads work on or that wait for them.
+    fn pending_requests(&self, node: NodeId, most: usize) -> Vec<PendingRequest>;
+    fn is_cut(&self, from: NodeId, to: NodeId) -> bool;
+}
+
+/// The threads and queues of a broker.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Load {
+    pub network_threads: ByActivity,
+    pub request_queue: u64,
+    pub handlers: ByActivity,
+    pub response_queue: u64,
+    pub requests: Vec<PendingRequest>,
+}
+
+/// The number of pending requests that are kept for each broker and sample.
+const PENDING_REQUESTS: usize = 40;
+
+/// The history of everything except the partitions' states and logs.
+#[derive(Clone, Default, Debug)]
+pub struct Details {
+    /// The links that are cut, each as sender and receiver.
+    pub cuts: Series<Vec<(NodeId, NodeId)>>,
+    pub timers: Series<Vec<timers::Timer>>,
+    pub consumers: consumers::Consumers,
+    pub coordinators: coordinators::Coordinators,
+    pub shares: shares::Shares,
+    pub quorum: BTreeMap<NodeId, quorum::Member>,
+    pub storage: BTreeMap<(TopicPartition, NodeId), Storage>,
+    pub batches: batches::Batches,
+    pub load: BTreeMap<NodeId, Series<Option<Load>>>,
+}
+
+impl Details {
+    /// Records the state of one node. Returns whether its state in the metadata quorum has changed.
+    pub(super) fn read_node(
+        &mut self,
+        event: EventId,
+        node: NodeId,
+        nodes: &Nodes,
+        machines: &dyn Machines,
+    ) -> bool {
+        self.consumers.record(event, node, nodes, machines.spins(node));
+        self.coordinators.record(event, node, nodes);
+        self.shares.record(event, node, nodes);
+        quorum::raft_of(nodes, node)
+            .is_some_and(|(raft, applied)| self.quorum.entry(node).or_default().record(event, raft, applied))
+    }
+
+    /// Records the segments and the unflushed offsets of one replica.
+    pub(super) fn read_replica(
+        &mut self,
+        event: EventId,
+        (node, partition): (NodeId, TopicPartition),
+        nodes: &Nodes,
+        machines: &dyn Machines,
+    ) {
+        if super::is_own(partition) {
+            let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
+            self.storage.entry((partition, node)).or_default().record(
+                event,
+                log,
+                machines.disk(node),
+                nodes.now,
+            );
+        }
+    }
+
+    /// Records which links are cut.
+    pub(super) fn read_links(&mut self, event: EventId, nodes: &Nodes, machines: &dyn Machines) {
+        let pairs = all_nodes(nodes).flat_map(|from| all_nodes(nodes).map(move |to| (from, to)));
+        self.cuts.set(event, pairs.filter(|(from, to)| machines.is_cut(*from, *to)).collect());
+    }
+
+    /// Records the values that change with time alone.
+    pub(super) fn sample(&mut self, event: EventId, nodes: &Nodes, machines: &dyn Machines) {
+        self.timers.set(event, timers::awaited(nodes, machines, &self.consumers.member_ids));
+        let unflushed = self.storage.iter().filter(|(_, storage)| storage.has_unflushed_bytes());
+        for (partition, node) in unflushed.map(|(replica, _)| *replica).collect::<Vec<_>>() {
+            self.read_replica(event, (node, partition), nodes, machines);
+        }
+        for (_, node) in nodes.broker_nodes() {
+            let load = machines.usage(node).map(|usage| Load {
+                network_threads: usage.network_threads.threads,
+                request_queue: usage.request_queue,
+                handlers: usage.handlers.threads,
+                response_queue: usage.response_queue,
+                requests: machines.pending_requests(node, PENDING_REQUESTS),
+            });
+            if load.is_some() || self.load.contains_key(&node) {
+                self.load.entry(node).or_default().set(event, load);
+            }
+        }
+    }
+}
+
+pub(super) fn all_nodes(nodes: &Nodes) -> impl Iterator<Item = NodeId> + use<> {
+    (0..nodes.slots.len()).map(|index| NodeId(index as u16))
+}

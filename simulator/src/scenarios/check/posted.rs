@@ -1,0 +1,104 @@
+//! Parses and validates a list of steps that is sent to a running cluster of `trial serve`.
+
+use super::{destinations, settings, size, steps, worlds};
+use crate::base::control_plane::ControlPlane;
+use crate::scenarios::cluster::TopicSpec;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::names::Names;
+use crate::scenarios::parse::{not_json, parse};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::source::{Found, Path, Source};
+use crate::scenarios::step::Step;
+use crate::scenarios::words::Table;
+use kafka::collections::Collect;
+use kafka::era::Era;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
+const BEFORE: &str =
+    r#"{"format": 2, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
+
+/// A validated list of steps.
+pub(in crate::scenarios) struct Posted {
+    pub steps: Vec<Step>,
+    /// The Kafka settings in the steps that have no effect in the simulation.
+    pub unused: BTreeSet<String>,
+}
+
+/// Reads the list of steps in `json`, for the running cluster of `scenario`. `names` has the names that earlier steps
+/// have defined. The topics are those in the cluster's `metadata` now. A step that follows a wait may name others,
+/// which [`missing_topic`] checks when the step is due.
+pub(in crate::scenarios) fn read(
+    json: &str,
+    (scenario, era): (&Scenario, &Era),
+    names: &mut Names,
+    metadata: &dyn ControlPlane,
+) -> Result<Posted, Problem> {
+    let json = json.trim_start_matches('\u{feff}');
+    let source = Source::of("steps", json);
+    serde_json::from_str::<serde::de::IgnoredAny>(json).map_err(|error| not_json(&source, &error))?;
+    if !json.trim_start().starts_with('[') {
+        return Err(Problem::new("expected a list of steps").help(r#"for example: [{"kill": "broker-1"}]"#));
+    }
+    let in_list = |problem: Problem| {
+        let bytes = problem.place.as_ref().map_or(0..0, |place| place.bytes.clone());
+        let [start, end] = [bytes.start, bytes.end].map(|at| at.saturating_sub(BEFORE.len()).min(json.len()));
+        Problem { more: Box::default(), ..problem }.at(&source, start..end)
+    };
+    let parsed = parse(Source::of("steps", &format!("{BEFORE}{json}}}"))).map_err(in_list)?;
+    let mut scenario = Scenario { steps: parsed.scenario.steps.clone(), ..scenario.clone() };
+    scenario.cluster.topics = topics(metadata);
+    let counts =
+        scenario.cluster.topics.0.iter().map(|(topic, spec)| (topic.clone(), spec.partition_count()));
+    (names.topics, names.deleted) = (counts.collect_map(), BTreeSet::new());
+    let unused = check(&mut scenario, era, names.clone())
+        .map_err(|(path, problem)| in_list(problem.at(&parsed.source, parsed.positions.find(&path))))?;
+    Ok(Posted { steps: scenario.steps, unused })
+}
+
+fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSet<String>, Found> {
+    let (path, clients) = (Path::default().key("steps"), names.clients.len());
+    names.steps(&scenario.steps, &path)?;
+    if let Some(new) = names.clients.get(clients) {
+        let problem =
+            Problem::new(format!("these steps need the built-in client {}, which is not running", new.name))
+                .help(
+                    "declare it under `cluster.clients` in the scenario file that `trial serve` starts with",
+                );
+        return Err((path, problem));
+    }
+    destinations::resolve(&mut scenario.steps, &names);
+    steps::check(scenario, &names)?;
+    size::check(scenario, &names)?;
+    worlds::check(scenario, &names, era)?;
+    let (mut unused, mut known) = (BTreeSet::new(), BTreeSet::new());
+    settings::check(scenario, &names, era, &mut unused)?;
+    settings::check(&Scenario { steps: Vec::new(), ..scenario.clone() }, &names, era, &mut known)?;
+    Ok(&unused - &known)
+}
+
+/// Returns the error of a step that names a topic which neither a step has declared nor the cluster's `metadata` has.
+pub(in crate::scenarios) fn missing_topic(
+    step: &Step,
+    names: &Names,
+    metadata: &dyn ControlPlane,
+) -> Option<Problem> {
+    let check = |names: &Names| steps::steps(names, std::slice::from_ref(step), &Path::default(), false);
+    check(names).err()?;
+    let mut names = names.clone();
+    names.topics.extend(topics(metadata).0.into_iter().map(|(topic, spec)| (topic, spec.partition_count())));
+    let (_, problem) = check(&names).err()?;
+    // Other errors were looked for when the list arrived, and later lists may have changed `names` since.
+    check(&Names { topics: BTreeMap::new(), allows_later_topics: true, ..names }).is_ok().then_some(problem)
+}
+
+/// Returns the topics that exist in the cluster.
+fn topics(metadata: &dyn ControlPlane) -> Table<TopicSpec> {
+    let mut topics: BTreeMap<String, TopicSpec> = BTreeMap::new();
+    for partition in metadata.partitions() {
+        let spec = topics.entry(partition.topic.to_string()).or_default();
+        spec.partitions = spec.partitions.max(Some(partition.partition + 1));
+        spec.replication_factor = Some(metadata.assignment(partition).len() as i16);
+    }
+    Table(topics.into_iter().collect())
+}

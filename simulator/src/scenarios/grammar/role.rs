@@ -1,0 +1,205 @@
+//! How a scenario file refers to nodes: by name, by role, by rack, or with a list of these.
+
+use super::words::{Many, Partition};
+use crate::base::nodes::{CLIENT_PREFIX, client_node_name};
+use crate::scenarios::problem::near;
+use crate::scenarios::text::spelling::any_case;
+use kafka::ids::TopicPartition;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor, value};
+use serde::{Serialize, Serializer};
+use std::borrow::Cow;
+use std::fmt;
+
+/// The beginning of a reference to all brokers with one `broker.rack`.
+const RACK: &str = "rack ";
+/// The separator of the entries of a printed list. No node, topic or rack has it in its name.
+const SEPARATOR: &str = ", ";
+/// The most characters of a node's name.
+const LONGEST_NAME: usize = 40;
+
+/// A reference to a node: its name, or a role such as `leader of orders-0` that is resolved to a node when it is used.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Role {
+    /// A node by name: `broker-1`, `zookeeper`, `producer-1`.
+    Node(String),
+    /// Refers to the broker that currently leads the given partition, according to the cluster metadata.
+    Leader(TopicPartition),
+    /// Refers to a running follower of the given partition. The number is an index into the partition's running
+    /// followers, which are in replica assignment order.
+    Follower(TopicPartition, usize),
+    /// Refers to the node that is currently the active controller.
+    Controller,
+    /// Refers to all brokers with this `broker.rack`.
+    Rack(String),
+    /// Refers to the nodes of two or more references, none of which is a list.
+    List(Vec<Role>),
+}
+
+/// Returns whether a text has the form of a node's name: lower-case letters, digits, `-` and `_`.
+pub(in crate::scenarios) fn is_node_name(name: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
+    name.len() <= LONGEST_NAME
+        && name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name.chars().all(is_allowed)
+        && !name.ends_with('-')
+        && !matches!(name, "broker" | "leader" | "follower" | "rack")
+}
+
+impl Role {
+    /// Parses a node name, a role such as `leader of orders-0`, or a rack such as `rack a`.
+    pub fn parse(text: &str) -> Result<Role, String> {
+        let lower = text.to_ascii_lowercase();
+        if lower.starts_with(CLIENT_PREFIX) {
+            return Ok(Role::Node(client_node_name(&text[CLIENT_PREFIX.len()..])));
+        }
+        // Racks and topics are taken from the original text, because their names are case-sensitive.
+        if lower.starts_with(RACK) && lower.len() > RACK.len() && !lower.contains(SEPARATOR) {
+            return Ok(Role::Rack(text[RACK.len()..].to_owned()));
+        }
+        if let Some((part, of)) = lower.split_once(" of ").filter(|_| !lower.contains(SEPARATOR)) {
+            let partition = Partition::parse(&text[text.len() - of.len()..])?.0;
+            return match part {
+                "leader" => Ok(Role::Leader(partition)),
+                "follower" => Ok(Role::Follower(partition, 0)),
+                "other follower" => Ok(Role::Follower(partition, 1)),
+                _ => {
+                    let near = near(part, ["leader", "follower", "other follower"]);
+                    let suggestion =
+                        near.map_or(String::new(), |role| format!("did you mean `{role} of {partition}`? "));
+                    Err(format!(
+                        "`{text}` is not a replica role; {suggestion}expected `leader of`, `follower of` or \
+                         `other follower of`"
+                    ))
+                }
+            };
+        }
+        match lower.as_str() {
+            "controller" => Ok(Role::Controller),
+            name if is_node_name(name) => Ok(Role::Node(lower)),
+            _ => Err(format!(
+                "`{text}` is neither a node nor a role; expected one such as `broker-1`, `controller`, `rack a` or \
+                 `leader of orders-0`"
+            )),
+        }
+    }
+
+    /// Reads a list of references as one reference to all of them.
+    pub(in crate::scenarios) fn read_list<'de, A: SeqAccess<'de>>(list: A) -> Result<Role, A::Error> {
+        let Many(roles) = Many::<Role>::deserialize(value::SeqAccessDeserializer::new(list))?;
+        let roles: Vec<Role> = roles.iter().flat_map(Role::entries).cloned().collect();
+        Ok(<[Role; 1]>::try_from(roles).map_or_else(Role::List, |[only]| only))
+    }
+
+    /// Returns the entries of a list. Any other reference is its own only entry.
+    pub fn entries(&self) -> &[Role] {
+        match self {
+            Role::List(entries) => entries,
+            one => std::slice::from_ref(one),
+        }
+    }
+
+    /// Returns whether this is a rack or a list.
+    pub(crate) fn is_several(&self) -> bool {
+        matches!(self, Role::Rack(_) | Role::List(_))
+    }
+}
+
+impl fmt::Display for Role {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Role::Node(name) => f.pad(name),
+            Role::Leader(partition) => write!(f, "leader of {partition}"),
+            Role::Follower(partition, 0) => write!(f, "follower of {partition}"),
+            Role::Follower(partition, _) => write!(f, "other follower of {partition}"),
+            Role::Controller => f.pad("controller"),
+            Role::Rack(rack) => f.pad(&format!("{RACK}{rack}")),
+            Role::List(entries) => {
+                f.pad(&entries.iter().map(Role::to_string).collect::<Vec<_>>().join(SEPARATOR))
+            }
+        }
+    }
+}
+
+impl Serialize for Role {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Role::List(entries) => serializer.collect_seq(entries),
+            one => serializer.collect_str(one),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Role {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct OneOrList;
+        impl<'de> Visitor<'de> for OneOrList {
+            type Value = Role;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a node such as \"broker-1\" or a role such as \"leader of orders-0\"")
+            }
+            fn visit_str<E: Error>(self, text: &str) -> Result<Role, E> {
+                Role::parse(text).map_err(E::custom)
+            }
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Role, A::Error> {
+                Role::read_list(list)
+            }
+        }
+        deserializer.deserialize_any(OneOrList)
+    }
+}
+
+impl JsonSchema for Role {
+    fn schema_name() -> Cow<'static, str> {
+        "Role".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "type": ["string", "array"],
+            "description": "A node, given by its name (broker-1, zookeeper, producer-1) or by its current role: \
+                controller, leader of orders-0, follower of orders-0, or other follower of orders-0 (the second \
+                running follower). A fault also takes a rack (rack a) or a list. In network faults of trial serve, \
+                client:ID is the real client with that client.id, and clients is all of them.",
+            "pattern": format!(
+                "^([a-zA-Z][a-zA-Z0-9_-]*|client:.*|{} .+|({}) .+-[0-9]+)$",
+                any_case("rack"),
+                any_case("leader of|follower of|other follower of")
+            ),
+            "items": { "$ref": "#/$defs/Role" },
+            "minItems": 1
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn roles_print_as_they_are_parsed() {
+        let names = ["broker-1", "zookeeper", "controller", "billing-app", "rack EU-1"];
+        for text in names.into_iter().chain(["leader of a-b-0", "other follower of a-b-0"]) {
+            assert_eq!(Role::parse(text).unwrap().to_string(), text);
+        }
+        let near = Role::parse("leadr of orders-0").unwrap_err();
+        assert!(near.contains("did you mean `leader of orders-0`?"), "{near}");
+        for bad in ["", "broker", "broker-", "leader of orders", "leader", "-1", "a b-1", "rack ", "a, b"] {
+            assert!(Role::parse(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_list_is_written_as_it_is_read() {
+        let text = r#"["rack a","leader of t-0","controller"]"#;
+        let role: Role = serde_json::from_str(text).unwrap();
+        let leader = Role::Leader(TopicPartition::new("t", 0));
+        assert_eq!(role, Role::List(vec![Role::Rack("a".to_owned()), leader, Role::Controller]));
+        assert_eq!(
+            serde_json::from_str::<Role>(r#"[["rack a","leader of t-0"],"controller"]"#).unwrap(),
+            role
+        );
+        assert_eq!(serde_json::to_string(&role).unwrap(), text);
+        assert!(serde_json::from_str::<Role>("[]").is_err());
+    }
+}

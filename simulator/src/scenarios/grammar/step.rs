@@ -1,0 +1,95 @@
+//! The JSON form of a scenario step: an action and its argument, as in `{"kill": "leader of orders-0"}`. The `verbs`
+//! module lists and implements the actions.
+
+pub use super::forms::{AcksWord, Sentence, StartWord};
+pub use crate::scenarios::verbs::Kind;
+pub use crate::scenarios::verbs::*;
+
+use crate::scenarios::text::aliases::Scope;
+use crate::scenarios::text::tagged::{self, Tagged};
+use schemars::{Schema, json_schema};
+use serde::de::{self, Deserializer, MapAccess, Visitor};
+use serde::ser::{Serialize, Serializer};
+use std::fmt;
+
+impl Step {
+    /// Returns the scenario step without its `MayMiss` wrapper, if it has one. That wrapper marks a step that is
+    /// allowed to have no effect.
+    pub fn bare(&self) -> &Step {
+        match self {
+            Step::MayMiss(step) => step.bare(),
+            step => step,
+        }
+    }
+
+    /// Returns a mutable reference to the scenario step without its `MayMiss` wrapper, if it has one. That wrapper
+    /// marks a step that is allowed to have no effect.
+    pub fn bare_mut(&mut self) -> &mut Step {
+        match self {
+            Step::MayMiss(step) => step.bare_mut(),
+            step => step,
+        }
+    }
+}
+
+impl Tagged for Step {
+    const WHAT: &'static str = "a step is one verb and its argument, as in {\"kill\": \"broker-1\"}";
+    const SCOPE: Scope = Scope::Step;
+
+    fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error> {
+        Step::deserialize(entry)
+    }
+}
+
+impl<'de> de::Deserialize<'de> for Step {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Verb;
+        impl<'de> Visitor<'de> for Verb {
+            type Value = Step;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(&Step::WHAT.replacen(" is ", ": ", 1))
+            }
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Step, A::Error> {
+                let mut may_miss = None;
+                let step: Step = tagged::read(&mut map, |key, map| {
+                    if key == "may_miss" { tagged::once(&mut may_miss, key, map) } else { Ok(false) }
+                })?;
+                Ok(if may_miss == Some(true) { Step::MayMiss(Box::new(step)) } else { step })
+            }
+        }
+        deserializer.deserialize_map(Verb)
+    }
+}
+
+impl Serialize for Step {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        /// Serializes only the keyword and argument of a scenario step, without the optional `may_miss` key.
+        struct Bare<'a>(&'a Step);
+        impl Serialize for Bare<'_> {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                Step::serialize(self.0, serializer)
+            }
+        }
+        #[derive(serde::Serialize)]
+        struct Beside<'a> {
+            #[serde(flatten)]
+            step: Bare<'a>,
+            may_miss: bool,
+        }
+        match self {
+            Step::MayMiss(step) => Beside { step: Bare(step.bare()), may_miss: true }.serialize(serializer),
+            step => Bare(step).serialize(serializer),
+        }
+    }
+}
+
+/// Adds the optional key `may_miss` to the JSON Schema of every scenario step. The key allows the step to have no
+/// effect.
+pub(in crate::scenarios) fn may_miss_beside(steps: &mut Schema) {
+    let forms = steps.get_mut("oneOf").and_then(|forms| forms.as_array_mut());
+    for form in forms.expect("steps are one of several objects") {
+        let about = "If true, this scenario step is allowed to have no effect on the simulation. By default, the run \
+             fails if a step has no effect.";
+        form["properties"]["may_miss"] = json_schema!({ "type": "boolean", "description": about }).to_value();
+    }
+}

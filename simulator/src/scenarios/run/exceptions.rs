@@ -1,0 +1,97 @@
+//! Maps client errors to the class names of the exceptions that Kafka's Java clients throw.
+
+use kafka::command::ClientError;
+use kafka::era::{Era, RELEASES, Release};
+use kafka::error::KafkaError;
+
+/// Returns the class name of the exception that a client of the release `era` throws for `error`.
+pub fn class(error: ClientError, era: &Era) -> String {
+    match error {
+        ClientError::TimedOut => "TimeoutException".to_owned(),
+        ClientError::Disconnected => "NetworkException".to_owned(),
+        ClientError::NoSuchPartition | ClientError::Because(_) => "KafkaException".to_owned(),
+        ClientError::IllegalState => "IllegalStateException".to_owned(),
+        ClientError::TransactionAborted => "TransactionAbortedException".to_owned(),
+        ClientError::Kafka(error) => class_of(error, era),
+    }
+}
+
+/// Returns the exception class that Kafka's `Errors` enum maps a protocol error to in the release `era`.
+fn class_of(error: KafkaError, era: &Era) -> String {
+    /// The exception that a producer throws for `INVALID_PRODUCER_EPOCH`, by Kafka release. Up to Kafka 2.6, that error
+    /// always meant that the producer had been fenced by another one.
+    const STALE_EPOCH: &[(Release, &str)] = &[
+        (Release::FIRST, "ProducerFencedException"),
+        (Release::new(2, 7, 0), "InvalidProducerEpochException"),
+    ];
+    let odd = match error {
+        KafkaError::RequestTimedOut => "TimeoutException",
+        KafkaError::UnknownServerError => "UnknownServerException",
+        KafkaError::MessageTooLarge => "RecordTooLargeException",
+        KafkaError::RecordListTooLarge => "RecordBatchTooLargeException",
+        KafkaError::CorruptMessage => "CorruptRecordException",
+        KafkaError::KafkaStorageError => "KafkaStorageException",
+        KafkaError::TopicAlreadyExists => "TopicExistsException",
+        KafkaError::InvalidConfig => "InvalidConfigurationException",
+        KafkaError::OutOfOrderSequenceNumber => "OutOfOrderSequenceException",
+        KafkaError::DuplicateSequenceNumber => "DuplicateSequenceException",
+        KafkaError::InvalidProducerIdMapping => "InvalidPidMappingException",
+        KafkaError::InvalidTransactionTimeout => "InvalidTxnTimeoutException",
+        KafkaError::InvalidProducerEpoch => {
+            *era.release.look_up(STALE_EPOCH).expect("the table has an entry for the oldest release")
+        }
+        other => return derive_class_name(other),
+    };
+    odd.to_owned()
+}
+
+/// Derives the class name from the error name: `NOT_ENOUGH_REPLICAS` becomes `NotEnoughReplicasException`.
+fn derive_class_name(error: KafkaError) -> String {
+    let mut class = String::new();
+    for word in error.newest_name().trim_end_matches("_EXCEPTION").split('_') {
+        let (first, rest) = word.split_at(1);
+        class += &format!("{first}{}", rest.to_lowercase());
+    }
+    class + "Exception"
+}
+
+/// Returns the sorted names of all exception classes in the newest release.
+pub(crate) fn classes() -> Vec<String> {
+    let era = Era::of(*RELEASES.last().expect("the list of releases is not empty"));
+    let others = [
+        ClientError::TimedOut,
+        ClientError::Disconnected,
+        ClientError::NoSuchPartition,
+        ClientError::IllegalState,
+        ClientError::TransactionAborted,
+    ];
+    let all = KafkaError::ALL.iter().map(|error| ClientError::Kafka(*error)).chain(others);
+    let mut classes: Vec<String> = all.map(|error| class(error, &era)).collect();
+    classes.sort_unstable();
+    classes.dedup();
+    classes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exceptions_have_the_names_that_a_caller_sees() {
+        let class = |error, release: &str| {
+            class(ClientError::Kafka(error), &Era::parse(release).expect("there is such a release"))
+        };
+        for (error, release, expected) in [
+            (KafkaError::TopicAlreadyExists, "2.8", "TopicExistsException"),
+            (KafkaError::NoReassignmentInProgress, "2.8", "NoReassignmentInProgressException"),
+            (KafkaError::NotEnoughReplicas, "2.8", "NotEnoughReplicasException"),
+            (KafkaError::InvalidTopic, "2.8", "InvalidTopicException"),
+            (KafkaError::InvalidTxnState, "2.8", "InvalidTxnStateException"),
+            (KafkaError::InvalidProducerIdMapping, "2.8", "InvalidPidMappingException"),
+            (KafkaError::InvalidProducerEpoch, "2.6", "ProducerFencedException"),
+            (KafkaError::InvalidProducerEpoch, "2.7", "InvalidProducerEpochException"),
+        ] {
+            assert_eq!(class(error, release), expected);
+        }
+    }
+}

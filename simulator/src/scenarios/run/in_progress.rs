@@ -1,0 +1,85 @@
+//! Remembers which generated run each thread is executing, so that a panic can be reported with its scenario.
+
+use super::stepper::{Executed, with_waits};
+use super::without;
+use crate::scenarios::file::{Scenario, Verdict};
+use crate::scenarios::source::Path;
+use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::words::Table;
+use kafka::era::Era;
+use kafka::rules::Rules;
+use kafka::time::Micros;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+thread_local! {
+    static TRIAL: Cell<Option<u64>> = const { Cell::new(None) };
+    static RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
+}
+
+struct Run {
+    scenario: Arc<Scenario>,
+    era: Era,
+    seed: u64,
+    steps: Steps,
+    /// The paths of the steps that could not be executed so far.
+    skipped: BTreeSet<String>,
+}
+
+/// Where the steps of a run come from.
+pub(super) enum Steps {
+    OfScenario,
+    /// The run continues a snapshot with other timing, which no scenario can express.
+    AfterSnapshot,
+    /// The steps that a search has chosen so far, and the wait after the last one.
+    Chosen(Executed, Micros),
+}
+
+/// The run that a thread is executing.
+pub struct InProgress {
+    /// The number of the search's trial to which the run belongs. In a blind search, that is its seed.
+    pub trial: Option<u64>,
+    /// A scenario with the run's release, rules, seed and steps.
+    pub scenario: Scenario,
+    /// Whether the scenario has the same events as the run.
+    pub is_exact: bool,
+}
+
+/// Notes that the next runs of this thread belong to a trial, or to the analysis of its failure.
+pub(crate) fn begin_trial(number: u64) {
+    TRIAL.set(Some(number));
+    RUN.set(None);
+}
+
+pub(super) fn begin_run(ready: &ValidScenario, era: &Era, seed: u64, steps: Steps) {
+    let scenario = Arc::clone(&ready.parsed.scenario);
+    RUN.set(Some(Run { scenario, era: era.clone(), seed, steps, skipped: BTreeSet::new() }));
+}
+
+/// Notes steps that the run has skipped. Its scenario must lack them, because `trial run` stops at such a step.
+pub(super) fn skip(paths: impl IntoIterator<Item = String>) {
+    RUN.with_borrow_mut(|run| run.as_mut().map(|run| run.skipped.extend(paths)));
+}
+
+/// Returns the number of the trial that this thread has begun last.
+pub fn trial() -> Option<u64> {
+    TRIAL.get()
+}
+
+/// Returns the generated run that this thread has begun last.
+pub fn run() -> Option<InProgress> {
+    RUN.with_borrow(|run| {
+        let Run { scenario, era, seed, steps, skipped } = run.as_ref()?;
+        let mut scenario = Scenario { seed: Some(*seed), may_miss: true, ..(**scenario).clone() };
+        let of_release = Rules::of(era.release).values();
+        let rules = era.rules.values().into_iter().filter(|rule| !of_release.contains(rule));
+        scenario.rules = Table(rules.map(|(rule, value)| (rule.to_owned(), value.to_owned())).collect());
+        scenario.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
+        scenario.steps = match steps {
+            Steps::Chosen(executed, wait) => with_waits(executed, *wait),
+            _ => without(&scenario.steps, &Path::default().key("steps"), skipped),
+        };
+        Some(InProgress { trial: trial(), scenario, is_exact: !matches!(steps, Steps::AfterSnapshot) })
+    })
+}

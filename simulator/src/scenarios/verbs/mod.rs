@@ -1,0 +1,582 @@
+//! The kinds of scenario steps, such as `kill` and `produce`, which are called verbs. Each verb is declared by one row
+//! in the `verbs!` macro call below. It is implemented in the submodule for its subject, such as `disks`.
+//!
+//! To add a verb:
+//! 1. Add a row to the `verbs!` call. The row's doc comment is user documentation: it appears in the JSON schema,
+//!    in `trial help verbs` and in the scenario reference.
+//! 2. Implement the trait [`Verb`], which validates and executes the step.
+//! 3. Define the step's argument type in the same file as the `impl`, or reuse the type of another verb.
+
+mod acls;
+pub(in crate::scenarios) mod admin;
+mod application_options;
+pub(in crate::scenarios) mod applications;
+pub(in crate::scenarios) mod author;
+mod capacity;
+mod client_quotas;
+pub(in crate::scenarios) mod disks;
+pub(in crate::scenarios) mod groups;
+mod initial;
+mod instances;
+pub(in crate::scenarios) mod links;
+mod log_dirs;
+pub(in crate::scenarios) mod machines;
+mod membership;
+pub(in crate::scenarios) mod messages;
+pub(in crate::scenarios) mod operators;
+pub(in crate::scenarios) mod picture;
+mod prepared_transactions;
+mod processes;
+pub(in crate::scenarios) mod quorum;
+mod records;
+mod requests;
+mod restarts;
+pub mod service;
+mod share;
+mod skip;
+mod throttles;
+pub(in crate::scenarios) mod time;
+mod transaction_tools;
+pub(in crate::scenarios) mod transactions;
+mod users;
+
+use super::check::effects::EffectContext;
+use super::check::settings::SettingsCheck;
+use super::check::size::Size;
+use super::check::worlds::Cluster;
+use super::condition::{Condition, TransactionStateWord};
+use super::names::Names;
+use super::problem::Problem;
+use super::run::{At, EffectTracker, Needs, Runner, Stop};
+use super::source::{Found, Path};
+use super::step::{Sentence, may_miss_beside};
+use super::words::{Jump, Many, Partition, Role, Span, Table};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+// The argument types of the scenario steps.
+pub use {
+    admin::*, application_options::*, applications::*, capacity::*, client_quotas::*, disks::*, groups::*,
+    links::*, log_dirs::*, machines::*, membership::*, messages::*, operators::*, quorum::*, records::*,
+    restarts::*, skip::*, throttles::*, time::*, transactions::*,
+};
+
+pub use acls::AclStep;
+pub use picture::{PicturePart, Show};
+pub use share::{SetGroup, ShareSubscribe};
+pub use {instances::InstanceStep, requests::Respond, requests::Victim, service::Service};
+
+/// The kind of action that a scenario step performs.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Kind {
+    /// The step prints text from the scenario file, or asserts a condition.
+    Words,
+    /// The step is an action of a client application.
+    Application,
+    /// The step runs an admin tool and waits for its result.
+    Operator,
+    /// The step injects a fault or ends one.
+    Fault,
+    /// The step advances virtual time.
+    Time,
+    /// The step waits for a condition in the background while the scenario continues.
+    Trigger,
+}
+
+/// Defines how one kind of scenario step, such as `kill`, is validated and executed.
+///
+/// An implementation must provide [`Verb::check`], which validates the step before the run, and [`Verb::act`], which
+/// executes it. The other methods have defaults.
+#[allow(unused_variables)]
+pub(in crate::scenarios) trait Verb<Argument> {
+    /// Adds to `names` the clients, topics and record values that this scenario step introduces, so that references to
+    /// them can be validated. For a step such as `produce`, also stores which client will execute it.
+    fn names(argument: &Argument, names: &mut Names, path: &Path) -> Result<(), Found> {
+        Ok(())
+    }
+
+    /// Validates a scenario step: every node, topic or client that the step names must exist, and the step's numeric
+    /// arguments must be within their limits.
+    fn check(argument: &Argument, names: &Names, path: &Path) -> Result<(), Found>;
+
+    /// Checks that this scenario step is possible with the cluster's Kafka release and metadata mode (ZooKeeper or
+    /// KRaft). If the step is not possible, the error message suggests an alternative.
+    fn exists(argument: &Argument, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        Ok(())
+    }
+
+    /// Returns the conditions that the scenario step waits for or asserts.
+    fn conditions(argument: &Argument) -> &[Condition] {
+        &[]
+    }
+
+    /// Whether the step advances virtual time until its work is done, although it is not of the kind [`Kind::Time`].
+    const WAITS: bool = false;
+
+    /// Adds the numbers of partitions, records and bytes that this step creates to the totals for the whole scenario.
+    /// Fails if a total exceeds its limit.
+    fn size(argument: &Argument, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
+        Ok(())
+    }
+
+    /// Checks that the simulated Kafka release accepts the topic or broker settings that the scenario step sets.
+    fn settings(argument: &Argument, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
+        Ok(())
+    }
+
+    /// Rejects a scenario step that cannot have any effect. An example is a `heal` step in a scenario that never cuts a
+    /// network link. Called before the run.
+    fn effect(argument: &Argument, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        Ok(())
+    }
+
+    /// Returns whether virtual time must pass after this scenario step for the step to have an effect. For example,
+    /// this is true for `cut`, which must last long enough to block a message, and false for `heal`.
+    fn needs_time(argument: &Argument) -> bool {
+        true
+    }
+
+    /// Checks whether the fault that this scenario step ends had any effect. For example, a `heal` step checks the
+    /// network `cut` that it ends. A fault that had no effect is added to `earlier`. Called just before the step is
+    /// executed.
+    fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut EffectTracker) {}
+
+    /// Detects a scenario step that would change nothing if executed now, for example because the cluster is already in
+    /// the requested state. Returns the reason as a message, or `None` if the step would change something.
+    fn no_effect(argument: &Argument, run: &Runner<'_>) -> Option<String> {
+        None
+    }
+
+    /// Executes the step, and adds a heading that describes the step to the printed output of the run. Work that takes
+    /// virtual time is added as stages, with [`Runner::then`] and the methods next to it.
+    fn act(argument: &Argument, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop>;
+
+    /// Returns what must happen after this scenario step for it to count as having an effect. For example, a message
+    /// must match the filter of a `drop` step. By default, virtual time must pass. If that does not happen, Trial
+    /// reports that the step had no effect.
+    fn needs(argument: &Argument, run: &Runner<'_>, at: &At<'_>) -> Option<Needs> {
+        Some(Needs::Time)
+    }
+}
+
+/// Evaluates `$call` with the [`Verb`] implementation for the scenario step `$step`. Expands to a `match` with one arm
+/// for each kind of step.
+///
+/// Inside `$call`, `$marker` is the type that implements `Verb`, and `$argument` is the step's argument. The bracketed
+/// list has the variant names of [`Step`].
+macro_rules! with_verb {
+    ($step:expr, [$($verb:ident)*], |$marker:ident, $argument:pat_param| $call:expr) => {
+        match $step.bare() {
+            $(Step::$verb($argument) => {
+                type $marker = verb::$verb;
+                $call
+            })*
+            Step::MayMiss(_) => unreachable!("`bare` removes the `MayMiss` wrapper"),
+        }
+    };
+}
+
+/// Declares the kinds of scenario steps, such as `kill`. Each row has the form
+/// `Variant(ArgumentType) = "keyword", Kind;`, where the keyword is the step's name in scenario files.
+macro_rules! verbs {
+    ($($(#[$about:meta])* $verb:ident($argument:ty) = $word:literal, $kind:ident;)*) => {
+        /// One step of a scenario: its kind, such as `kill`, and its argument.
+        #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+        #[serde(remote = "Self")]
+        #[schemars(rename = "Step", transform = may_miss_beside)]
+        pub enum Step {
+            $($(#[$about])* #[serde(rename = $word)] $verb($argument),)*
+            /// Wraps a scenario step that is allowed to have no effect, such as a `drop` step that may match no
+            /// message. Normally a step without effect fails the run. In a scenario file, the step has the key
+            /// `"may_miss": true`.
+            #[serde(skip)]
+            MayMiss(Box<Step>),
+        }
+
+        /// One empty type for each kind of scenario step, such as `kill`. Each type implements the `Verb` trait for
+        /// that kind of step.
+        mod verb {
+            $($(#[$about])* pub struct $verb;)*
+        }
+
+        impl Step {
+            /// Returns the keyword that scenario files use for this kind of step, such as `kill`.
+            pub fn verb(&self) -> &'static str {
+                self.row().0
+            }
+
+            /// Returns the kind of action that the step performs, such as a fault or an admin command.
+            pub fn kind(&self) -> Kind {
+                self.row().1
+            }
+
+            fn row(&self) -> (&'static str, Kind) {
+                match self {
+                    $(Step::$verb(_) => ($word, Kind::$kind),)*
+                    Step::MayMiss(step) => step.row(),
+                }
+            }
+        }
+
+        /// These methods dispatch on the kind of scenario step, such as `kill`: each calls the method of the same name
+        /// in that kind's `Verb` implementation. For the `MayMiss` wrapper, they dispatch on the step inside it.
+        impl Step {
+            pub(in crate::scenarios) fn names(&self, names: &mut Names, path: &Path) -> Result<(), Found> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::names(argument, names, &path.key(self.verb()))
+                })
+            }
+
+            pub(in crate::scenarios) fn check(&self, names: &Names, path: &Path) -> Result<(), Found> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::check(argument, names, &path.key(self.verb()))
+                })
+            }
+
+            pub(in crate::scenarios) fn exists(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::exists(argument, cluster)
+                })
+            }
+
+            pub(in crate::scenarios) fn size(&self, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::size(argument, size, names, &path.key(self.verb()))
+                })
+            }
+
+            pub(in crate::scenarios) fn settings(&self, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::settings(argument, topics, &path.key(self.verb()))
+                })
+            }
+
+            pub(in crate::scenarios) fn effect(&self, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::effect(argument, whole, &path.key(self.verb()))
+                })
+            }
+
+            pub(in crate::scenarios) fn ends(&self, run: &Runner<'_>, earlier: &mut EffectTracker) {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::ends(argument, run, earlier)
+                })
+            }
+
+            pub(in crate::scenarios) fn no_effect(&self, run: &Runner<'_>) -> Option<String> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::no_effect(argument, run)
+                })
+            }
+
+            pub(in crate::scenarios) fn act(&self, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::act(argument, run, at)
+                })
+            }
+
+            pub(in crate::scenarios) fn needs(&self, run: &Runner<'_>, at: &At<'_>) -> Option<Needs> {
+                with_verb!(self, [$($verb)*], |V, argument| {
+                    V::needs(argument, run, at)
+                })
+            }
+
+            pub(in crate::scenarios) fn needs_time(&self) -> bool {
+                matches!(self.kind(), Kind::Application | Kind::Fault)
+                    && with_verb!(self, [$($verb)*], |V, argument| V::needs_time(argument))
+            }
+
+            pub(in crate::scenarios) fn conditions(&self) -> &[Condition] {
+                with_verb!(self, [$($verb)*], |V, argument| V::conditions(argument))
+            }
+
+            /// Returns whether the step advances virtual time until its work is done.
+            pub(in crate::scenarios) fn waits(&self) -> bool {
+                with_verb!(self, [$($verb)*], |V, _| V::WAITS)
+            }
+        }
+    };
+}
+
+verbs! {
+    /// Prints a comment for the reader in the output of the run. Takes a string, or a map from Kafka release to string.
+    Say(Sentence) = "say", Words;
+    /// Prints a question for the reader about what will happen next in the run. Takes a string, or a map from Kafka
+    /// release to string.
+    Ask(Sentence) = "ask", Words;
+    /// Prints the answer to the question of the previous `ask` step. Takes a string, or a map from Kafka release to
+    /// string.
+    Answer(Sentence) = "answer", Words;
+    /// Marks the moment that shows the point of the story, and names its `view`. The page of `trial view` opens there,
+    /// or at the first question.
+    Show(Show) = "show", Words;
+    /// Makes the scenario a lesson, whose page opens as slides and draws only what has been introduced. Takes one or
+    /// more parts of the picture, which appear with the next `say`, `ask` or `answer`.
+    Introduce(Many<PicturePart>) = "introduce", Words;
+    /// A producer sends records `to` a partition or topic: one `value`, several `values`, or `count` generated records.
+    /// A `value` of `null` is a tombstone.
+    Produce(Produce) = "produce", Application;
+    /// Calls `assign` on a consumer, which then reads only the partitions listed in `from`.
+    Consume(Consume) = "consume", Application;
+    /// The consumers in `by` subscribe `to` topics, or to a `pattern`, and join their group.
+    Subscribe(Subscribe) = "subscribe", Application;
+    /// Changes how the consumers listed in `by` process records. `each` is the processing time per record, and
+    /// `commits` says when they commit offsets.
+    Process(Process) = "process", Application;
+    /// The applications of these group members stop calling `poll`. Takes one or more consumer names.
+    StopPolling(Many<String>) = "stop_polling", Fault;
+    /// Ends `stop_polling`: the applications call `poll` again. Takes one or more consumer names.
+    PollAgain(Many<String>) = "poll_again", Fault;
+    /// The consumers listed in `by` call `pause` on the partitions listed in `of`. They keep polling, but get no
+    /// records from these partitions.
+    PauseReading(PartitionsOf) = "pause_reading", Fault;
+    /// The consumers listed in `by` call `resume` on the paused partitions listed in `of`.
+    ReadOn(PartitionsOf) = "read_on", Fault;
+    /// A consumer (`by`) seeks to a new position (`to`) in a partition (`of`).
+    Seek(Seek) = "seek", Application;
+    /// Prints what the threads of group members are doing, as `jstack` would. Takes one or more consumer names.
+    Jstack(Many<String>) = "jstack", Application;
+    /// Closes clients cleanly. A consumer leaves its group. A producer sends its buffered records and exits; from 2.3
+    /// on it aborts an open transaction. Takes one or more client names.
+    Close(Many<String>) = "close", Fault;
+    /// Consumers leave their group without committing, and read nothing until they subscribe again. Takes one or more
+    /// consumer names.
+    Unsubscribe(Many<String>) = "unsubscribe", Fault;
+    /// Starts a producer that keeps sending records during the following steps. `to` lists partitions or topics, and
+    /// `every` is the interval. It stops after `count` sends or after the duration `for`.
+    Workload(Workload) = "workload", Application;
+    /// A producer's application resends every record that has been neither acknowledged nor reported as failed. Takes
+    /// the producer name.
+    Resend(Role) = "resend", Application;
+    /// Starts an application that reads one topic (`from`) and writes to another (`to`). Each instance is one entry in
+    /// `by`, a map from consumer name to producer name. A transactional producer commits offsets and output records in
+    /// one transaction. Any other producer is flushed before each commit, unless the consumer has auto-commit or
+    /// `commits`.
+    Transform(Transform) = "transform", Application;
+    /// Transactional producers call `initTransactions`, which fences earlier producers with the same
+    /// `transactional.id`. Takes one or more producer names.
+    Init(Many<String>) = "init", Application;
+    /// Transactional producers call `beginTransaction`. Takes one or more producer names.
+    Begin(Many<String>) = "begin", Application;
+    /// A producer (`by`) calls `sendOffsetsToTransaction`. It sends the current positions of a consumer (`of`), or
+    /// explicit `offsets` for a `group`.
+    SendOffsets(SendOffsets) = "send_offsets", Application;
+    /// Transactional producers call `commitTransaction`. Takes one or more producer names.
+    Commit(Many<String>) = "commit", Application;
+    /// Transactional producers call `abortTransaction`. Takes one or more producer names.
+    Abort(Many<String>) = "abort", Application;
+    /// Creates a `topic`, with an `assignment` or with `partitions` and `replication-factor`. Other keys are topic
+    /// settings.
+    CreateTopic(CreateTopic) = "create_topic", Operator;
+    /// Increases the number of `partitions` of a `topic`.
+    AddPartitions(AddPartitions) = "add_partitions", Operator;
+    /// Changes the `settings` of a `topic`.
+    Set(SetTopic) = "set", Operator;
+    /// Deletes a `topic`.
+    DeleteTopic(DeleteTopic) = "delete_topic", Operator;
+    /// Deletes the records of a partition (`of`) below an offset (`before`).
+    DeleteRecords(DeleteRecords) = "delete_records", Operator;
+    /// Lists the transactional ids and checks the result. Takes the expected map from id to state. Requires 3.0 or
+    /// later.
+    ListTransactions(Table<TransactionStateWord>) = "list_transactions", Operator;
+    /// Prints the state and partitions that the coordinator has for a transactional id. Takes the id. Requires 3.0 or
+    /// later.
+    DescribeTransaction(String) = "describe_transaction", Operator;
+    /// Prints the producers and open transactions that the leader has for a partition. Takes the partition. Requires
+    /// 3.0 or later.
+    DescribeProducers(Partition) = "describe_producers", Operator;
+    /// Aborts the oldest open transaction in a partition, as an operator does with a hanging transaction. Takes the
+    /// partition. Requires 3.0 or later.
+    AbortTransaction(Partition) = "abort_transaction", Operator;
+    /// Triggers a preferred leader election. Takes one or more partitions.
+    ElectPreferred(Many<Partition>) = "elect_preferred", Operator;
+    /// Triggers an unclean leader election for partitions that have no leader: any live replica may be elected, even if
+    /// records are lost. Takes one or more partitions. Requires 2.4 or later.
+    ElectUnclean(Many<Partition>) = "elect_unclean", Operator;
+    /// Reassigns partitions. Takes a map from partition to broker ids, preferred leader first.
+    Reassign(Table<Vec<i32>>) = "reassign", Operator;
+    /// Cancels ongoing reassignments. Takes one or more partitions. Requires 2.4 or later.
+    CancelReassignment(Many<Partition>) = "cancel_reassignment", Operator;
+    /// Lists the ongoing reassignments and checks the result. Takes the expected list of partitions. Requires 2.4 or
+    /// later.
+    ListReassignments(Vec<Partition>) = "list_reassignments", Operator;
+    /// Changes the dynamic `settings` of one `broker`, or of all brokers. With ZooKeeper, only the rates of
+    /// replication throttles, thread pools and connection limits can be changed.
+    SetBroker(SetBroker) = "set_broker", Operator;
+    /// Sets a `feature`, such as `metadata.version`, to a new `level`, as `kafka-features` does. To lower the level,
+    /// also set `way` to `downgrade` or `unsafe-downgrade`. KRaft only.
+    SetFeature(SetFeature) = "set_feature", Operator;
+    /// Adds a controller to the voters of the KRaft quorum. Takes the controller name, or an object with `controller`
+    /// and `refused` (the error that the request must fail with).
+    AddVoter(ChangeVoter) = "add_voter", Operator;
+    /// Removes a controller from the voters of the KRaft quorum. The request uses the directory id that is in the
+    /// quorum's voter set, even if the controller's disk has since been replaced. Takes the controller name, or an
+    /// object with `controller` and `refused` (the error that the request must fail with).
+    RemoveVoter(ChangeVoter) = "remove_voter", Operator;
+    /// Deletes a znode manually. Takes its path, such as `/controller`. ZooKeeper only.
+    DeleteZnode(String) = "delete_znode", Operator;
+    /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives. Takes a node, or a role such as
+    /// `leader of orders-0`.
+    Kill(Role) = "kill", Fault;
+    /// Starts a process that is down. Takes a node, or a role such as `leader of orders-0`.
+    Restart(Role) = "restart", Fault;
+    /// Cuts the power of a machine. Its memory and, by default, its unflushed data are lost. Takes a node, a role such
+    /// as `controller`, or an object with `node` and `survives` (which unflushed writes are kept).
+    PowerOff(PowerOff) = "power_off", Fault;
+    /// Freezes a process, like SIGSTOP or a long garbage collection pause. Takes a node, or a role such as
+    /// `controller`.
+    Pause(Role) = "pause", Fault;
+    /// Resumes a paused process (SIGCONT). Takes a node, or a role such as `controller`.
+    Resume(Role) = "resume", Fault;
+    /// Multiplies the CPU time of everything that a `node` does by a `factor`.
+    SlowCpu(SlowCpu) = "slow_cpu", Fault;
+    /// Starts a controlled shutdown of a broker or controller (SIGTERM). Takes a node, or a role such as `leader of
+    /// orders-0`.
+    Shutdown(Role) = "shutdown", Fault;
+    /// Treats a broker as dead, as if its session had timed out: ZooKeeper expires its session, or the KRaft controller
+    /// fences it. Takes a broker, or a role such as `leader of orders-0`.
+    Fence(Role) = "fence", Fault;
+    /// Expires a broker's ZooKeeper session, as if it had timed out. Takes a broker, or a role such as `controller`.
+    /// ZooKeeper only.
+    ExpireSession(Role) = "expire_session", Fault;
+    /// Makes the wall clock of a `node` jump forward or back `by` a duration.
+    StepClock(StepClock) = "step_clock", Fault;
+    /// Makes the wall clock of a `node` run fast or slow by `parts_per_million`.
+    SkewClock(SkewClock) = "skew_clock", Fault;
+    /// Resets a node's wall clock to the true time and the normal speed, as NTP does. Takes a node, or a role such as
+    /// `controller`.
+    SyncClock(Role) = "sync_clock", Fault;
+    /// Partitions the network: no message gets through between the nodes in `from` and the nodes in `to`.
+    Cut(Cut) = "cut", Fault;
+    /// Ends a `cut` between the nodes in `from` and the nodes in `to`, in both directions.
+    Heal(Link) = "heal", Fault;
+    /// Resets the open connections `between` two nodes.
+    Reset(Between) = "reset", Fault;
+    /// Changes the `latency`, `jitter` or `bandwidth` between the nodes in `from` and the nodes in `to`.
+    SlowLink(SlowLink) = "slow_link", Fault;
+    /// Holds the messages that match `api`, `from` and `to` until a `release` step. Later messages on the same
+    /// connection also wait.
+    Hold(Messages) = "hold", Fault;
+    /// Delays the messages that match `api`, `from` and `to`. `by` is the added delay.
+    Delay(Delay) = "delay", Fault;
+    /// Drops the messages that match `api`, `from` and `to`. Each dropped message breaks its connection.
+    Drop(Messages) = "drop", Fault;
+    /// Ends an earlier `hold`, `delay`, `drop` or `respond` step, or a fault that waits for a request. Takes
+    /// the name in that step's `as` key, or `all` to end all such steps.
+    Release(String) = "release", Fault;
+    /// Injects or ends a disk fault. `at` is the broker or controller, and `fault` says what happens to its disk.
+    Disk(DiskStep) = "disk", Fault;
+    /// Advances virtual time. Takes a duration, such as `10s`.
+    RunFor(Span) = "run_for", Time;
+    /// Advances virtual time until a condition holds. Takes the condition, and optionally a timeout in `within`.
+    RunUntil(RunUntil) = "run_until", Time;
+    /// Asserts that one or more conditions hold at this point. If one does not, the run fails with the result "not
+    /// reached": the scenario did not get to the state that it expects.
+    Expect(Many<Condition>) = "expect", Words;
+    /// Runs the steps in `do` once, as soon as a condition holds. The scenario continues in the meantime, and the
+    /// condition is checked after each simulation event. `after` adds a delay before the steps run.
+    When(When) = "when", Trigger;
+    /// Moves the wall clocks of all nodes forward at once by a duration, such as `7d`. Records, files and producer
+    /// state then appear that much older. No virtual time passes, so timers do not advance.
+    Age(Jump) = "age", Fault;
+    /// Gives brokers a limited capacity, and switches on the model of their threads and queues. `of` lists the
+    /// brokers. The other keys are `cores`, the bandwidths `network` and `disk`, the disk's `seek` time, the size
+    /// of the `page_cache` and the `heap`, `tls`, and CPU `costs`. A later step changes only the keys that it has.
+    Machines(Machines) = "machines", Fault;
+    /// Injects or ends a disk fault in one log directory. `at` is the broker, `dir` is the directory, and `fault`
+    /// says what happens. The disk can fail, become full, or be limited to a capacity in bytes. It can also be
+    /// repaired, or replaced by an empty disk.
+    LogDir(LogDirStep) = "log_dir", Fault;
+    /// Starts to move a replica between the log directories of a broker. `of` is the partition, `at` the broker,
+    /// and `to` the new directory. Requires 1.1 or later.
+    MoveReplica(MoveReplica) = "move_replica", Operator;
+    /// Limits reassignments to a `rate` in bytes per second, as `kafka-reassign-partitions.sh --execute --throttle`
+    /// does. With `reassign`, the step also starts a reassignment. Without it, the step sets the rate of the
+    /// reassignments in progress.
+    Throttle(Throttle) = "throttle", Operator;
+    /// Removes the throttles of a completed reassignment, as `kafka-reassign-partitions.sh --verify` does. The
+    /// throttles stay while any reassignment is in progress. Takes one or more partitions.
+    VerifyReassignment(Many<Partition>) = "verify_reassignment", Operator;
+    /// Configures the records that later `produce` and `workload` steps send: their `timestamp`, their `keys`, and
+    /// the percentage of `tombstones` among them.
+    Records(Records) = "records", Application;
+    /// Sets or removes the quotas of a `client_id`, of a `user`, or of both together. Without either, sets the default
+    /// quotas of all client ids. Each broker enforces a quota separately.
+    SetQuota(SetQuota) = "set_quota", Operator;
+    /// Changes the `settings` of a consumer group or a share group, from Kafka 4.0 on.
+    SetGroup(SetGroup) = "set_group", Operator;
+    /// The consumers in `by` become share consumers, join their share group, and read the topics in `to`. The other
+    /// keys describe their application. `close` ends it.
+    ShareSubscribe(ShareSubscribe) = "share_subscribe", Application;
+    /// In `trial serve`, lets a duration pass at once instead of in real time. The group members of real clients
+    /// stay alive, except those of the clients in `expire`. Open transactions can time out. Outside `trial serve`,
+    /// the step is the same as `run_for`.
+    Skip(Skip) = "skip", Time;
+    /// Starts a `node` that is down with another `release` or other `settings`. A setting with the value `null`
+    /// returns to its default. The node keeps both through later restarts.
+    RestartWith(RestartWith) = "restart_with", Fault;
+    /// Stops and restarts nodes cleanly, one at a time, and the active controller last. `of` is `brokers`,
+    /// `controllers`, `consumers`, a rack or a list. The step waits until each node has caught up, or for the fixed
+    /// time `wait`. With `release` or `settings`, it is an upgrade or a deployment.
+    RollingRestart(RollingRestart) = "rolling_restart", Operator;
+    /// Starts a new broker with an empty disk. Takes its `name`, and optionally its `release`, its `settings` and
+    /// `wrong_cluster_id`. Kafka moves no replicas to it.
+    AddBroker(AddBroker) = "add_broker", Fault;
+    /// Reassigns all replicas of a broker to the other brokers, and waits until they have moved. Takes the broker.
+    DrainBroker(Role) = "drain_broker", Operator;
+    /// Removes the registration of a broker, as `kafka-cluster.sh unregister` does. Takes the broker. KRaft only.
+    UnregisterBroker(Role) = "unregister_broker", Operator;
+    /// Makes the network drop the connections `from` some nodes `to` others `after` they have been idle for a
+    /// time, as a load balancer does. This lasts until the run ends.
+    DropIdle(DropIdle) = "drop_idle", Fault;
+    /// Ends the `workload` steps of producers before their time is over. Takes one or more producer names.
+    StopWorkload(Many<String>) = "stop_workload", Application;
+    /// Changes the application of the consumers in `by`: a varying processing time, records that throw, what it
+    /// does after an exception, and whether it commits the offset after its last record.
+    Application(Application) = "application", Application;
+    /// A transactional producer flushes, and stores its producer id and epoch outside its process, as Flink does
+    /// in a checkpoint. Takes the producer name.
+    PrepareTransaction(String) = "prepare_transaction", Operator;
+    /// A new producer commits the transaction that was prepared with its `transactional.id`, without
+    /// `initTransactions`, as Flink does after a failover. Takes the producer name.
+    CommitPrepared(String) = "commit_prepared", Application;
+    /// Answers the requests of clients that match `api`, `from` and `topic` with an `error`. With `executed`, the
+    /// broker executes them first. The step ends after `count` requests, or at a `release` step.
+    Respond(Respond) = "respond", Fault;
+    /// Removes one member from its group, as if its session had timed out. `of` is the group, and `from` the client.
+    /// With `before` or `after`, the step waits for a request of that API.
+    Evict(Victim) = "evict", Fault;
+    /// Fences one transactional producer, as a new producer with its `transactional.id` (`of`) would. With `before` or
+    /// `after`, the step waits for a request of that API.
+    FenceProducer(Victim) = "fence_producer", Fault;
+    /// Aborts one open transaction, as if it had timed out. `of` is its `transactional.id`. With `before` or `after`,
+    /// the step waits for a request of that API.
+    TimeOutTransaction(Victim) = "time_out_transaction", Fault;
+    /// In `trial test` and `trial serve`, starts the command and waits until it has connected. Then starts to `feed`
+    /// topics. `expect` has the guarantees for its output. The keys are the options of `trial test`.
+    Service(Box<Service>) = "service", Operator;
+    /// Kills an `instance` of the service with all its child processes (SIGKILL), and starts it again after `for`.
+    /// With `before` or `after`, the step waits for a request of that API.
+    KillInstance(InstanceStep) = "kill_instance", Fault;
+    /// Stops an `instance` of the service gracefully (SIGTERM), and kills it if it has not exited after 10 s. It is
+    /// started again after `for`.
+    StopInstance(InstanceStep) = "stop_instance", Fault;
+    /// Freezes an `instance` of the service (SIGSTOP) `for` a time. With `expire`, its sessions and transactions time
+    /// out at once.
+    PauseInstance(InstanceStep) = "pause_instance", Fault;
+    /// Starts a further instance of the service, which is stopped gracefully after `for`.
+    AddInstance(InstanceStep) = "add_instance", Fault;
+    /// Allows a `user` some `operations` on a `topic`, a `group`, a `transactional_id` or the `cluster`, as
+    /// `kafka-acls.sh --add` does. Requires `authorizer.class.name`.
+    GrantAcl(AclStep) = "grant_acl", Operator;
+    /// Removes the ACLs that a `grant_acl` step with the same keys adds. Open connections lose the permission too.
+    RevokeAcl(AclStep) = "revoke_acl", Operator;
+    /// Makes every further login of a user fail, as after a change of the password. Open connections continue. Takes
+    /// the user's name.
+    InvalidatePassword(String) = "invalidate_password", Fault;
+    /// Ends `invalidate_password`. Takes the user's name.
+    RestorePassword(String) = "restore_password", Fault;
+    /// Ends the SASL sessions of a user. A broker closes each connection at its next request, and the client must log
+    /// in again. Takes the user's name.
+    ExpireUserSessions(String) = "expire_user_sessions", Fault;
+}

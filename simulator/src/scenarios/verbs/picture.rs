@@ -1,0 +1,177 @@
+//! The scenario steps `show` and `introduce`, which tell the page of a run what to draw. They do not affect the run.
+
+use super::{Verb, verb};
+use crate::observers::trace::presentation::Point;
+use crate::scenarios::check::mentions::partition_at;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::step::Step;
+use crate::scenarios::text::strict::{objects, words};
+use crate::scenarios::words::{Many, Partition};
+use kafka::rules::{Rules, original_name};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Declares an enum of keywords, with a method that returns the keyword.
+macro_rules! keywords {
+    ($(#[$about:meta])* $name:ident { $($(#[$meaning:meta])* $variant:ident = $word:literal,)* }) => {
+        $(#[$about])*
+        #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
+        #[serde(remote = "Self")]
+        pub enum $name { $($(#[$meaning])* #[serde(rename = $word)] $variant,)* }
+
+        impl $name {
+            fn word(self) -> &'static str {
+                match self { $($name::$variant => $word,)* }
+            }
+        }
+    };
+}
+
+keywords! {
+    /// A view of the page of a run.
+    PictureView {
+        /// Controllers, brokers with their logs, and clients.
+        Cluster = "cluster",
+        /// The owners of partitions and the members of a group, over time.
+        Groups = "groups",
+        /// The in-flight records of share groups.
+        Shares = "shares",
+        /// Transactions, their markers, and the positions of readers.
+        Transactions = "transactions",
+        /// The voters of the metadata quorum.
+        Quorum = "quorum",
+        /// Segments, removed records, and what each consumer has read.
+        Log = "log",
+        /// Threads, waiting requests and metrics.
+        Load = "load",
+    }
+}
+
+keywords! {
+    /// A part of the picture that a lesson can introduce. Brokers and the links between nodes are always drawn.
+    PicturePart {
+        /// The replicas of each broker, with their records.
+        Replicas = "replicas",
+        /// Whether a replica is the leader or a follower.
+        Roles = "roles",
+        /// Producers and consumers.
+        Clients = "clients",
+        /// The offset of each record.
+        Offsets = "offsets",
+        /// Which replicas are in sync.
+        Isr = "isr",
+        /// The high watermark, and which records are committed.
+        HighWatermark = "high-watermark",
+        /// What producers were acknowledged, and which replicas lack it.
+        Acknowledgements = "acknowledgements",
+        /// The controllers.
+        Controller = "controller",
+        /// The countdowns of timers.
+        Timers = "timers",
+        /// Leader epochs.
+        Epochs = "epochs",
+        /// The last stable offset.
+        LastStableOffset = "last-stable-offset",
+        /// The coordinator of a group or of a transaction.
+        Coordinator = "coordinator",
+        /// The committed offsets of a group.
+        CommittedOffsets = "committed-offsets",
+        /// The generations of a group.
+        Generations = "generations",
+        /// The lag of a group.
+        Lag = "lag",
+        /// What each member of a group is doing.
+        Members = "members",
+    }
+}
+
+/// What shows the point of a story.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Show {
+    /// The view. In a release that has nothing to draw in it, the page chooses another.
+    pub view: PictureView,
+    /// The partition to select. Default: that of the first violation, or else the one with the most events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partition: Option<Partition>,
+    /// The rules that are the subject of the story. It then names others only with `--zoom messages`. Default: all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rules: Option<Vec<String>>,
+}
+
+objects!(Show);
+words!(PictureView, PicturePart);
+
+impl Verb<Show> for verb::Show {
+    fn check(show: &Show, names: &Names, path: &Path) -> Result<(), Found> {
+        for (index, rule) in show.rules.iter().flatten().enumerate() {
+            let known = Vec::from_iter(Rules::list().iter().map(|rule| rule.name));
+            if !known.contains(&original_name(rule)) {
+                let problem = Problem::new(format!("there is no rule `{rule}`")).near_or_list(rule, known);
+                return Err((path.key("rules").index(index), problem));
+            }
+        }
+        show.partition.iter().try_for_each(|of| partition_at(names, of.0, &path.key("partition")))
+    }
+
+    fn act(show: &Show, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
+        let (at, partition) = (run.world.now(), show.partition.as_ref().map(|of| of.0.to_string()));
+        run.world.recorder.present(|presentation, remarks| {
+            presentation.point = Some(Point { view: show.view.word(), partition, at, remarks });
+            presentation.rules = show
+                .rules
+                .as_ref()
+                .map(|rules| rules.iter().map(|rule| original_name(rule).to_owned()).collect());
+        });
+        Ok(())
+    }
+}
+
+impl Verb<Many<PicturePart>> for verb::Introduce {
+    fn check(Many(parts): &Many<PicturePart>, _: &Names, path: &Path) -> Result<(), Found> {
+        if parts.is_empty() {
+            let problem = Problem::new("the `introduce` step names no part of the picture");
+            return Err((path.clone(), problem.help("name one or more, such as \"replicas\"")));
+        }
+        Ok(())
+    }
+
+    fn act(Many(parts): &Many<PicturePart>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
+        run.world.recorder.present(|presentation, remarks| {
+            presentation.introduced.extend(parts.iter().map(|part| (part.word(), remarks)));
+        });
+        Ok(())
+    }
+}
+
+/// Checks that a scenario has at most one `show` step, and that text follows each `introduce` step.
+pub fn picture(steps: &[Step], path: &Path) -> Result<(), Found> {
+    let shows = |step: &Step| match step.bare() {
+        Step::When(when) => when.steps.iter().filter(|step| matches!(step, Step::Show(_))).count(),
+        step => usize::from(matches!(step, Step::Show(_))),
+    };
+    let last_text =
+        steps.iter().rposition(|step| matches!(step, Step::Say(_) | Step::Ask(_) | Step::Answer(_)));
+    let mut shown = 0;
+    for (index, step) in steps.iter().enumerate() {
+        shown += shows(step);
+        if shown > 1 {
+            let problem = Problem::new("the scenario has more than one `show` step");
+            return Err((
+                path.index(index),
+                problem.help("keep the one at the moment that shows the story's point"),
+            ));
+        }
+        if matches!(step, Step::Introduce(_)) && Some(index) > last_text {
+            let problem = Problem::new("no text follows this `introduce` step, so it has no effect");
+            return Err((
+                path.index(index),
+                problem.help("put it before the `say` step that explains these parts"),
+            ));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,382 @@
+//! The steps that disturb the requests of producers and consumers: `respond`, `evict`, `fence_producer` and
+//! `time_out_transaction`.
+
+use super::{Verb, verb};
+use crate::base::facts::Side;
+use crate::base::groups::GroupView;
+use crate::base::nodes::{CLIENT_PREFIX, client_node_name, is_external_name};
+use crate::scenarios::check::worlds::Cluster;
+use crate::scenarios::condition::transactional_id;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{At, Needs, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::text::strict::objects;
+use crate::scenarios::words::Role;
+use crate::simulation::instances::InstanceId;
+use crate::simulation::request_faults::{Action, ClientFault, Identity, Moment, RequestFault};
+use kafka::error::ErrorCode;
+use kafka::ids::Topic;
+use kafka::messages::ApiKey;
+use kafka::messages::error_response::REFUSABLE;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The requests that get an error, and that error.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Respond {
+    /// The Kafka API name, such as `Produce`.
+    pub api: String,
+    /// The name of the error, such as `NOT_ENOUGH_REPLICAS`. Every partition of the request gets it.
+    pub error: String,
+    /// If true, the broker executes the request, and only its response is replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub executed: bool,
+    /// The client that sends the request. Default: any client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<Role>,
+    /// A topic that the request must name. Default: any topic.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// The number of matching requests to affect. Default: all, until a `release` step.
+    #[schemars(range(min = 1))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub count: Option<u32>,
+    /// A name for this step. A later `release` step can use the name to end this step's effect.
+    #[serde(rename = "as", skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+}
+
+/// Selects a group member or a transactional producer, now or by its next request.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Victim {
+    /// The member's group, or the producer's `transactional.id`. Default: any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub of: Option<String>,
+    /// The client. Default: any client.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<Role>,
+    /// The fault happens once, before the next request of this API arrives. Default: at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
+    /// The fault happens once, just after the next request of this API has succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// A name for this step. A later `release` step can use the name to cancel the fault.
+    #[serde(rename = "as", skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+}
+
+objects!(Respond, Victim);
+
+/// The keys with which a step selects the requests that it waits for.
+#[derive(Default)]
+pub(super) struct Filter<'a> {
+    pub before: Option<&'a String>,
+    pub after: Option<&'a String>,
+    pub from: Option<&'a Role>,
+    pub instance: Option<InstanceId>,
+    pub topic: Option<&'a String>,
+    pub name: Option<&'a String>,
+}
+
+/// The APIs whose requests list topics.
+const WITH_TOPICS: &[ApiKey] = &[
+    ApiKey::Produce,
+    ApiKey::Fetch,
+    ApiKey::ListOffsets,
+    ApiKey::OffsetCommit,
+    ApiKey::OffsetFetch,
+    ApiKey::AddPartitionsToTxn,
+    ApiKey::TxnOffsetCommit,
+];
+
+fn api_among(name: &str, apis: &[ApiKey], path: &Path) -> Result<ApiKey, Found> {
+    ApiKey::called(name).filter(|api| apis.contains(api)).ok_or_else(|| {
+        let problem = Problem::new(format!("this step cannot wait for `{name}` requests"));
+        (path.clone(), problem.near_or_list(name, apis.iter().map(|api| api.name())))
+    })
+}
+
+fn error_named(name: &str) -> Option<ErrorCode> {
+    ErrorCode::ALL.iter().copied().find(|error| error.newest_name().eq_ignore_ascii_case(name))
+}
+
+impl Filter<'_> {
+    /// Returns the moment that a validated step waits for, if it waits for one.
+    pub fn moment(&self) -> Option<Moment> {
+        let (side, api) = match self.before {
+            Some(api) => (Side::Request, api),
+            None => (Side::Response, self.after?),
+        };
+        Some(Moment { side, api: ApiKey::called(api).expect("API names were validated") })
+    }
+
+    /// Validates the keys of a step that can wait for the requests of `apis`.
+    pub fn check(&self, apis: &[ApiKey], names: &Names, path: &Path) -> Result<(), Found> {
+        let fail = |key: &str, what: String| Err((path.key(key), Problem::new(what)));
+        let api = match (self.before, self.after) {
+            (Some(_), Some(_)) => return fail("after", "a step has either `before` or `after`".to_owned()),
+            (Some(api), None) => Some(api_among(api, apis, &path.key("before"))?),
+            (None, Some(api)) => Some(api_among(api, apis, &path.key("after"))?),
+            (None, None) => None,
+        };
+        match (api, self.topic, self.name) {
+            (None, Some(_), _) => return fail("topic", "`topic` needs `before` or `after`".to_owned()),
+            (None, _, Some(_)) => return fail("as", "`as` needs `before` or `after`".to_owned()),
+            (Some(api), Some(_), _) if !WITH_TOPICS.contains(&api) => {
+                return fail("topic", format!("{} requests name no topic", api.name()));
+            }
+            (_, Some(topic), _) if !Topic::is_legal_name(topic) => {
+                return fail("topic", format!("`{topic}` is not a valid topic name"));
+            }
+            _ => {}
+        }
+        let is_client = |name: &str| {
+            names.has_real_clients && is_external_name(name)
+                || names.clients.iter().any(|one| one.name == name)
+        };
+        match self.from {
+            None => Ok(()),
+            Some(Role::Node(name)) if is_client(name) => Ok(()),
+            Some(other) => {
+                let problem =
+                    Problem::new(format!("`from` takes one producer or consumer, but `{other}` is not one"));
+                let real = names.has_real_clients.then_some(["clients", "client:ID"]).into_iter().flatten();
+                let known = names.clients.iter().map(|one| one.name.as_str()).chain(real);
+                Err((path.key("from"), problem.near_or_list(&other.to_string(), known)))
+            }
+        }
+    }
+
+    /// Checks that the release has the API that the step waits for.
+    pub fn exists(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        let release = cluster.era.release;
+        match self.moment().filter(|moment| moment.api.newest_version(release).is_none()) {
+            Some(moment) => Err(Problem::new(format!("Kafka {release} has no {} API", moment.api.name()))),
+            None => Ok(()),
+        }
+    }
+
+    /// Lets `action` wait for `count` matching requests. `what` describes the action for the story.
+    pub fn wait(
+        &self,
+        (what, action): (&str, Action),
+        count: Option<u32>,
+        run: &mut Runner<'_>,
+        at: &At<'_>,
+    ) -> Result<(), Stop> {
+        let moment = self.moment().expect("the step waits for a request");
+        let from = self.from.map(|role| run.find(role, &at.argument.key("from"))).transpose()?;
+        let api = moment.api.name_in(run.era);
+        let mut heading = match (&action, moment.side, count) {
+            (Action::Respond { .. }, _, None) => format!("{what} to {api} requests"),
+            (Action::Respond { .. }, _, Some(1)) => format!("{what} to the next {api} request"),
+            (Action::Respond { .. }, _, Some(count)) => format!("{what} to the next {count} {api} requests"),
+            (_, Side::Request, _) => format!("{what} before the next {api} request"),
+            (_, Side::Response, _) => format!("{what} after the next {api} request"),
+        };
+        heading.extend(self.topic.map(|topic| format!(" for {topic}")));
+        heading.extend(from.as_ref().map(|(_, client)| format!(" from {client}")));
+        heading.extend(self.name.map(|name| format!(" (step name: {name})")));
+        run.heading(&heading);
+        let (from, topic) = (from.map(|(node, _)| node), self.topic.map(|name| Topic::new(name)));
+        let fault = RequestFault { moment, from, instance: self.instance, topic, count, action };
+        run.message_rules.push((self.name.cloned(), run.world.add_request_fault(fault)));
+        Ok(())
+    }
+
+    /// Returns what a step with these keys needs for an effect.
+    pub fn needs(&self, run: &Runner<'_>) -> Option<Needs> {
+        match self.moment() {
+            Some(_) => run.message_rules.last().map(|(_, rule)| Needs::Message(*rule)),
+            None => Some(Needs::Time),
+        }
+    }
+}
+
+impl Respond {
+    fn filter(&self) -> Filter<'_> {
+        let (from, topic, name) = (self.from.as_ref(), self.topic.as_ref(), self.name.as_ref());
+        Filter { before: Some(&self.api), from, topic, name, ..Filter::default() }
+    }
+}
+
+impl Verb<Respond> for verb::Respond {
+    fn names(respond: &Respond, names: &mut Names, path: &Path) -> Result<(), Found> {
+        names.message_rule(respond.name.as_ref(), path)
+    }
+
+    fn check(respond: &Respond, names: &Names, path: &Path) -> Result<(), Found> {
+        let api = api_among(&respond.api, REFUSABLE, &path.key("api"))?;
+        respond.filter().check(REFUSABLE, names, path)?;
+        if respond.count == Some(0) {
+            return Err((
+                path.key("count"),
+                Problem::new("`count`, the number of requests, must be at least 1"),
+            ));
+        }
+        let Some(error) = error_named(&respond.error) else {
+            let problem = Problem::new(format!("Trial knows no error `{}`", respond.error));
+            let known = ErrorCode::ALL.iter().map(|error| error.newest_name());
+            return Err((path.key("error"), problem.near_or_list(&respond.error, known)));
+        };
+        let is_for_built_in = match &respond.from {
+            Some(Role::Node(name)) => !is_external_name(name),
+            _ => !names.has_real_clients,
+        };
+        if is_for_built_in && error.known().is_none() && !matches!(api, ApiKey::Produce | ApiKey::Fetch) {
+            let (error, api) = (error.newest_name(), api.name());
+            let problem = Problem::new(format!("built-in clients do not model {error} in {api} responses"));
+            return Err((path.key("error"), problem.help("only real clients can get this error there")));
+        }
+        Ok(())
+    }
+
+    fn exists(respond: &Respond, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        respond.filter().exists(cluster)
+    }
+
+    fn act(respond: &Respond, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let error = error_named(&respond.error).expect("error names were validated");
+        let executed = if respond.executed { ", after the execution," } else { "" };
+        let what = format!("respond with {}{executed}", error.name(run.era));
+        let action = Action::Respond { error, is_executed: respond.executed };
+        respond.filter().wait((&what, action), respond.count, run, at)
+    }
+
+    fn needs(respond: &Respond, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        respond.filter().needs(run)
+    }
+}
+
+impl Victim {
+    fn filter(&self) -> Filter<'_> {
+        let (before, after) = (self.before.as_ref(), self.after.as_ref());
+        Filter { before, after, from: self.from.as_ref(), name: self.name.as_ref(), ..Filter::default() }
+    }
+
+    fn check(&self, fault: ClientFault, names: &Names, path: &Path) -> Result<(), Found> {
+        self.filter().check(fault.apis(), names, path)?;
+        if fault == ClientFault::Evict {
+            return Ok(());
+        }
+        if self.from.is_some() && self.filter().moment().is_none() {
+            let problem = Problem::new("a coordinator does not know the client of a producer");
+            return Err((
+                path.key("from"),
+                problem.help("give its `transactional.id` in `of`, or add `before` or `after`"),
+            ));
+        }
+        self.of.iter().try_for_each(|id| transactional_id(names, id, &path.key("of")))
+    }
+
+    /// Returns the first member or producer that matches the step and can have the fault now, with its name.
+    fn find(&self, fault: ClientFault, run: &Runner<'_>) -> Option<(Identity, String)> {
+        let is_named = |name: &str| self.of.as_deref().is_none_or(|of| of == name);
+        let is_client = |client_id: &str| match &self.from {
+            Some(Role::Node(name)) if name.starts_with(CLIENT_PREFIX) => client_node_name(client_id) == *name,
+            Some(Role::Node(name)) if !is_external_name(name) => {
+                let own = run
+                    .ready
+                    .scenario()
+                    .cluster
+                    .clients
+                    .get(name)
+                    .and_then(|it| it.settings.get("client.id"));
+                own.map_or(name, |setting| &setting.0) == client_id
+            }
+            _ => true,
+        };
+        let mut all = Vec::new();
+        for (_, broker) in run.world.nodes.brokers() {
+            for group in GroupView::all(broker.groups()).filter(|group| is_named(group.name())) {
+                all.extend(group.members().filter(|member| is_client(member.client)).map(|member| {
+                    let identity =
+                        Identity::Member { group: group.name().clone(), member: member.id.clone() };
+                    (identity, member.client.to_string())
+                }));
+                let shared = broker.groups().share_group(group.name()).into_iter().flat_map(|it| &it.members);
+                all.extend(shared.filter(|(_, it)| is_client(&it.subscription.client)).map(|(id, it)| {
+                    (
+                        Identity::Member { group: group.name().clone(), member: id.clone() },
+                        it.subscription.client.to_string(),
+                    )
+                }));
+            }
+            let ids = broker.transactions().into_iter().flat_map(|coordinator| coordinator.transactions());
+            all.extend(
+                ids.filter(|(id, _)| is_named(id))
+                    .map(|(id, _)| (Identity::Producer(id.clone()), "a client".to_owned())),
+            );
+        }
+        all.into_iter().find(|(identity, _)| run.world.command_for(fault, identity).is_some())
+    }
+
+    fn no_effect(&self, fault: ClientFault, run: &Runner<'_>) -> Option<String> {
+        let missing = match fault {
+            ClientFault::Evict => "no group has a matching member",
+            ClientFault::Fence => "no coordinator knows a matching transactional id",
+            ClientFault::TimeOut => "no matching transaction is open",
+        };
+        (self.filter().moment().is_none() && self.find(fault, run).is_none())
+            .then(|| format!("{missing} at this moment"))
+    }
+
+    fn act(&self, fault: ClientFault, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        if self.filter().moment().is_none() {
+            if let Some((victim, client)) = self.find(fault, run) {
+                run.world.hit_client(fault, (&victim, &client), None);
+            }
+            return Ok(());
+        }
+        let mut what = match fault {
+            ClientFault::Evict => "evict a member",
+            ClientFault::Fence => "fence the producer",
+            ClientFault::TimeOut => "time out the transaction",
+        }
+        .to_owned();
+        what.extend(self.of.as_ref().map(|name| format!(" of {name}")));
+        self.filter().wait(
+            (&what, Action::Client(fault, self.of.as_deref().map(Into::into))),
+            Some(1),
+            run,
+            at,
+        )
+    }
+}
+
+/// Implements the verbs that differ only in their [`ClientFault`].
+macro_rules! client_faults {
+    ($($verb:ident: $fault:ident),*) => {$(
+        impl Verb<Victim> for verb::$verb {
+            fn names(victim: &Victim, names: &mut Names, path: &Path) -> Result<(), Found> {
+                names.message_rule(victim.name.as_ref(), path)
+            }
+
+            fn check(victim: &Victim, names: &Names, path: &Path) -> Result<(), Found> {
+                victim.check(ClientFault::$fault, names, path)
+            }
+
+            fn exists(victim: &Victim, cluster: &Cluster<'_>) -> Result<(), Problem> {
+                victim.filter().exists(cluster)
+            }
+
+            fn no_effect(victim: &Victim, run: &Runner<'_>) -> Option<String> {
+                victim.no_effect(ClientFault::$fault, run)
+            }
+
+            fn act(victim: &Victim, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+                victim.act(ClientFault::$fault, run, at)
+            }
+
+            fn needs(victim: &Victim, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+                victim.filter().needs(run)
+            }
+        }
+    )*};
+}
+
+client_faults!(Evict: Evict, FenceProducer: Fence, TimeOutTransaction: TimeOut);

@@ -1,0 +1,422 @@
+//! The step `service`, which starts the user's command, feeds it, and says what its output must be.
+
+use super::{Verb, verb};
+use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
+use crate::observers::checkers::external::RecordId;
+use crate::observers::trace::entry::Voice;
+use crate::scenarios::check::worlds::Cluster;
+use crate::scenarios::cluster::{ClientSpec, TopicSpec};
+use crate::scenarios::eras;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::{Problem, near};
+use crate::scenarios::run::feed::Feed;
+use crate::scenarios::run::{At, Runner, Stop};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::step::Step;
+use crate::scenarios::text::strict::objects;
+use crate::scenarios::words::{Many, Setting, Span, Table};
+use crate::simulation::instances::{MOST_INSTANCES, Supervision};
+use kafka::coordinator::is_internal;
+use kafka::era::Era;
+use kafka::ids::Topic;
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::str::FromStr;
+
+/// The most records per second in each topic.
+pub const HIGHEST_RATE: u32 = 10_000;
+
+/// The most records that one run is fed.
+const MOST_RECORDS: u64 = 5_000_000;
+
+/// The most bytes of all values that one run is fed.
+const MOST_BYTES: u64 = 1 << 30;
+
+/// The longest value, in bytes. With its key and headers it fits into Kafka's default `max.request.size`.
+const LONGEST_VALUE: usize = 1_000_000;
+
+/// The range of `for` and `catch_up`.
+const SPANS: std::ops::RangeInclusive<Micros> = Micros(1_000_000)..=Micros(24 * 3600 * 1_000_000);
+
+/// The user's command, its input, and the guarantees for its output.
+#[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Service {
+    /// The number of copies of the command. Default: 1. Without `instances` and `feed`, the command is a test that
+    /// ends by itself.
+    #[schemars(range(min = 1))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instances: Option<u16>,
+    /// The topics to which Trial writes records with unique ids.
+    #[serde(default, skip_serializing_if = "is_empty")]
+    pub feed: Many<String>,
+    /// The records per second for each topic. Default: 10.
+    #[schemars(range(min = 1))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rate: Option<u32>,
+    /// How long records are written. Default: 60 s.
+    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    pub span: Option<Span>,
+    /// The values of the records, which are used in turn. `{id}` and `{number}` stand for those of the record.
+    #[serde(default, skip_serializing_if = "is_empty")]
+    pub values: Many<String>,
+    /// The percentage of the records that are written in transactions that abort. Default: 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<u8>,
+    /// Where a record has its id: `key`, `value` or `header:NAME`. Default: `key`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record_id: Option<String>,
+    /// The guarantees, each as `IN:OUT:GUARANTEE`. OUT is one or more topics, separated by commas. The guarantees are
+    /// `at-least-once`, `exactly-once` and `in-order`.
+    #[serde(default, skip_serializing_if = "is_empty")]
+    pub expect: Many<String>,
+    /// What else fails the verdict, as in `--fail-on`.
+    #[serde(default, skip_serializing_if = "is_empty")]
+    pub fail_on: Many<String>,
+    /// The time that the service has to connect, and to catch up after the faults. Default: 2 minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub catch_up: Option<Span>,
+    /// If true, the sessions and transactions of an instance time out as soon as it has ended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expire_on_exit: bool,
+    /// The profile of the random faults that `trial test` injects after the file's steps, or `none`. Default:
+    /// `services`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub chaos: Option<String>,
+}
+
+objects!(Service);
+
+fn is_empty(many: &Many<String>) -> bool {
+    many.0.is_empty()
+}
+
+/// What a service promises about its output.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Guarantee {
+    AtLeastOnce,
+    ExactlyOnce,
+    InOrder,
+}
+
+impl Guarantee {
+    const ALL: [Guarantee; 3] = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnce, Guarantee::InOrder];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Guarantee::AtLeastOnce => "at-least-once",
+            Guarantee::ExactlyOnce => "exactly-once",
+            Guarantee::InOrder => "in-order",
+        }
+    }
+}
+
+/// A guarantee for the records that go from one topic to any of some others.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Expectation {
+    pub input: Topic,
+    pub outputs: Vec<Topic>,
+    pub guarantee: Guarantee,
+}
+
+/// Returns the topic with this name, if clients may write to it.
+pub fn topic_named(name: &str) -> Result<Topic, String> {
+    match Topic::is_legal_name(name) {
+        true if is_internal(name) => Err(format!("`{name}` is an internal topic of Kafka")),
+        true => Ok(Topic::new(name)),
+        false => {
+            Err(format!("`{name}` is not a topic name: expected 1 to 249 letters, digits, `.`, `_` and `-`"))
+        }
+    }
+}
+
+impl FromStr for Expectation {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Expectation, String> {
+        let [input, outputs, guarantee] = text.split(':').map(str::trim).collect::<Vec<_>>()[..] else {
+            return Err("expected IN:OUT:GUARANTEE, as in orders:invoices:at-least-once".to_owned());
+        };
+        let names = Guarantee::ALL.map(Guarantee::name);
+        let Some(guarantee) =
+            Guarantee::ALL.into_iter().find(|known| known.name().eq_ignore_ascii_case(guarantee))
+        else {
+            let suggestion =
+                near(guarantee, names).map_or(String::new(), |near| format!("did you mean `{near}`? "));
+            return Err(format!(
+                "there is no guarantee `{guarantee}`; {suggestion}expected one of {}",
+                names.join(", ")
+            ));
+        };
+        let (input, mut topics) = (topic_named(input)?, Vec::new());
+        for output in outputs.split(',') {
+            let output = topic_named(output.trim())?;
+            if output == input || topics.contains(&output) {
+                return Err(format!("the topic `{output}` is named twice"));
+            }
+            topics.push(output);
+        }
+        Ok(Expectation { input, outputs: topics, guarantee })
+    }
+}
+
+impl fmt::Display for Expectation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let outputs: Vec<&str> = self.outputs.iter().map(|topic| topic.name()).collect();
+        write!(f, "{}:{}:{}", self.input, outputs.join(","), self.guarantee.name())
+    }
+}
+
+impl Scenario {
+    /// Returns the argument of the scenario's `service` step, if it has one.
+    pub fn service(&self) -> Option<&Service> {
+        self.steps
+            .iter()
+            .find_map(|step| if let Step::Service(service) = step.bare() { Some(&**service) } else { None })
+    }
+
+    /// Adds the topics and the producers that the `service` step needs, unless the cluster has them.
+    pub(in crate::scenarios) fn declare_service(&mut self, asked: Option<&Era>) {
+        let Some(service) = self.service().cloned() else { return };
+        let brokers = Names::declared_in(self).map_or(1, |names| names.brokers.len());
+        let named = service.expectations().flat_map(|one| [one.input].into_iter().chain(one.outputs));
+        for topic in service.fed().chain(named) {
+            let spec = TopicSpec {
+                partitions: Some(3),
+                replication_factor: Some(brokers.min(3) as i16),
+                ..TopicSpec::default()
+            };
+            self.cluster.topics.add(topic.to_string(), spec).ok();
+        }
+        let has_idempotence = |era: &Era| ApiKey::InitProducerId.newest_version(era.release).is_some();
+        let in_order = match eras::of(self).unwrap_or_default().iter().chain(asked).all(has_idempotence) {
+            true => [("enable.idempotence", "true"), ("retries", "2147483647")],
+            false => [("max.in.flight.requests.per.connection", "1"), ("retries", "2147483647")],
+        };
+        let transactional = [("transactional.id", ABORTING_FEEDER), ("retries", "2147483647")];
+        let producers = [(FEEDER, in_order, true), (ABORTING_FEEDER, transactional, service.aborts())];
+        for (name, settings, _) in
+            producers.into_iter().filter(|(.., is_needed)| *is_needed && service.is_fed())
+        {
+            let settings = settings.into_iter().chain([("acks", "all")]);
+            let settings =
+                Table(settings.map(|(key, value)| (key.to_owned(), Setting(value.to_owned()))).collect());
+            self.cluster.clients.add(name.to_owned(), ClientSpec { settings, ..ClientSpec::default() }).ok();
+        }
+    }
+}
+
+impl Service {
+    pub fn is_fed(&self) -> bool {
+        !self.feed.0.is_empty()
+    }
+
+    /// Returns whether the command is a test that ends by itself, and not a service.
+    pub fn is_test(&self) -> bool {
+        self.instances.is_none() && !self.is_fed()
+    }
+
+    fn aborts(&self) -> bool {
+        self.aborted.is_some_and(|percent| percent > 0)
+    }
+
+    /// Returns the valid topics in `feed`.
+    pub fn fed(&self) -> impl Iterator<Item = Topic> {
+        self.feed.0.iter().filter_map(|name| topic_named(name).ok())
+    }
+
+    /// Returns the valid entries of `expect`.
+    pub fn expectations(&self) -> impl Iterator<Item = Expectation> {
+        self.expect.0.iter().filter_map(|text| text.parse().ok())
+    }
+
+    pub fn rate(&self) -> u32 {
+        self.rate.unwrap_or(10)
+    }
+
+    pub fn span(&self) -> Micros {
+        self.span.map_or(Micros(60_000_000), |span| span.0)
+    }
+
+    /// Returns the number of records for each fed topic.
+    pub fn records(&self) -> u64 {
+        self.span().millis() * u64::from(self.rate()) / 1000
+    }
+
+    pub fn catch_up(&self) -> Micros {
+        self.catch_up.map_or(Micros(120_000_000), |span| span.0)
+    }
+
+    /// Returns the time for which a service may show no progress before Trial stops waiting for it.
+    pub fn patience(&self) -> Micros {
+        Micros(self.catch_up().0 / 4)
+    }
+
+    pub fn record_id(&self) -> RecordId {
+        self.record_id.as_ref().and_then(|text| text.parse().ok()).unwrap_or(RecordId::Key)
+    }
+
+    /// Checks the values of the step.
+    ///
+    /// # Errors
+    /// The key whose value is wrong, and what is wrong with it.
+    pub fn check(&self) -> Result<(), (&'static str, String)> {
+        let ensure =
+            |key, is_right: bool, what: &str| if is_right { Ok(()) } else { Err((key, what.to_owned())) };
+        let instances = (1..=MOST_INSTANCES).contains(&self.instances.unwrap_or(1));
+        ensure("instances", instances, &format!("expected 1 to {MOST_INSTANCES} instances"))?;
+        for (index, name) in self.feed.0.iter().enumerate() {
+            topic_named(name).map_err(|what| ("feed", what))?;
+            ensure(
+                "feed",
+                !self.feed.0[..index].contains(name),
+                &format!("the topic `{name}` is named twice"),
+            )?;
+        }
+        self.expect
+            .0
+            .iter()
+            .try_for_each(|text| text.parse::<Expectation>().map(drop))
+            .map_err(|what| ("expect", what))?;
+        self.record_id
+            .iter()
+            .try_for_each(|text| text.parse::<RecordId>().map(drop))
+            .map_err(|what| ("record_id", what))?;
+        let shaping = [
+            ("rate", self.rate.is_some()),
+            ("for", self.span.is_some()),
+            ("values", !self.values.0.is_empty()),
+            ("aborted", self.aborted.is_some()),
+        ];
+        for (key, is_given) in shaping {
+            ensure(key, !is_given || self.is_fed(), "it has no effect, because no topic is fed")?;
+        }
+        let rates = format!("expected 1 to {HIGHEST_RATE} records a second");
+        ensure("rate", (1..=HIGHEST_RATE).contains(&self.rate()), &rates)?;
+        let spans = format!("expected a duration from {} to {}", Span(*SPANS.start()), Span(*SPANS.end()));
+        ensure("for", SPANS.contains(&self.span()), &spans)?;
+        ensure("catch_up", SPANS.contains(&self.catch_up()), &spans)?;
+        ensure("aborted", self.aborted.unwrap_or(0) <= 90, "expected a percentage from 0 to 90")?;
+        let records = self.records() * self.feed.0.len() as u64;
+        let too_many = format!("{records} records would be written, and the limit is {MOST_RECORDS}");
+        ensure("for", records <= MOST_RECORDS, &too_many)?;
+        let lengths = self.values.0.iter().map(String::len);
+        let too_long = format!("a value is longer than the limit of {LONGEST_VALUE} bytes");
+        ensure("values", lengths.clone().all(|length| length <= LONGEST_VALUE), &too_long)?;
+        let bytes = records * lengths.sum::<usize>() as u64 / self.values.0.len().max(1) as u64;
+        let too_large =
+            format!("{} MiB would be written, and the limit is {} MiB", bytes >> 20, MOST_BYTES >> 20);
+        ensure("values", bytes <= MOST_BYTES, &too_large)?;
+        let are_unique = self.values.0.iter().all(|value| value.contains("{id}"));
+        ensure(
+            "values",
+            are_unique || self.record_id() != RecordId::Value,
+            "the value is the record's id, so it must contain {id}",
+        )
+    }
+
+    /// Returns whether the faults and the feed can begin: every instance has connected, and every fed partition is
+    /// being fetched. Once one instance has connected, the rest is awaited only for a limited time.
+    fn has_connected(&self, run: &Runner<'_>) -> bool {
+        let Some(first_request) = run.world.instances.first_request else { return false };
+        self.missing(run).is_none() || run.world.now() >= first_request + self.patience()
+    }
+
+    /// Returns what the service has not done yet although it has connected.
+    fn missing(&self, run: &Runner<'_>) -> Option<String> {
+        let instances = &run.world.instances;
+        let mut partitions = run.world.nodes.control_plane().partitions().into_iter();
+        let is_shared = |of| run.world.checks.shared_partitions().any(|(shared, _)| shared == of);
+        let is_read = |of| instances.fetch_offset(of).is_some() || is_shared(of);
+        let unread = partitions.find(|of| self.fed().any(|topic| topic == of.topic) && !is_read(*of));
+        let unconnected = instances.unconnected().next().filter(|_| !self.is_test());
+        let unconnected = unconnected.map(|instance| format!("{instance} has not connected"));
+        unconnected.or(unread.map(|partition| format!("no instance has fetched {partition}")))
+    }
+}
+
+impl Verb<Box<Service>> for verb::Service {
+    const WAITS: bool = true;
+
+    fn names(service: &Box<Service>, names: &mut Names, path: &Path) -> Result<(), Found> {
+        if std::mem::replace(&mut names.has_service, true) {
+            let problem = Problem::new("a run has only one `service` step, which is in its scenario file");
+            return Err((path.clone(), problem));
+        }
+        names.has_instances = !service.is_test();
+        Ok(())
+    }
+
+    fn check(service: &Box<Service>, names: &Names, path: &Path) -> Result<(), Found> {
+        if !names.has_real_clients {
+            let problem = Problem::new("this scenario tests a program of your own");
+            let help = "run it with `trial test FILE -- COMMAND`. `trial view` and `trial why` take the `.session` \
+                        file that `trial test` has saved beside it";
+            return Err((path.clone(), problem.help(help)));
+        }
+        service.check().map_err(|(key, what)| (path.key(key), Problem::new(what)))
+    }
+
+    fn exists(service: &Box<Service>, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        let release = cluster.era.release;
+        let lacks = |what: &str| {
+            Err(Problem::new(format!("Kafka {release} has no {what}")).help("use 0.11.0 or later"))
+        };
+        // Transactions and record headers came with the same record format.
+        match (ApiKey::InitProducerId.newest_version(release), service.record_id()) {
+            (None, _) if service.aborts() => lacks("transactions, so no record can be aborted"),
+            (None, RecordId::Header(_)) => lacks("record headers"),
+            _ => Ok(()),
+        }
+    }
+
+    fn act(service: &Box<Service>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
+        let supervision =
+            Supervision { restarts: !service.is_test(), expires_on_exit: service.expire_on_exit };
+        run.world.start_instances(service.instances.unwrap_or(1), supervision);
+        let (own, service) = (Service::clone(service), Service::clone(service));
+        // The server ends a run whose service never connects, and a test may connect as late as it likes.
+        run.then_check_until("the service has connected".to_owned(), Micros(u64::MAX / 4), move |run| {
+            own.has_connected(run)
+        });
+        run.then(move |run, _| {
+            if let Some(missing) = service.missing(run) {
+                let text = format!("Trial waits no longer, although {missing}.");
+                run.world.recorder.say(Voice::Says, &text);
+            }
+            if service.is_fed() {
+                let (topics, span) = (service.feed.0.join(", "), Span(service.span()));
+                run.heading(&format!("feed {topics} with {} records a second for {span}", service.rate()));
+                let feed = Feed::new(&service, run);
+                run.start_feed(feed);
+            }
+            Ok(())
+        });
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expectation_is_written_as_it_is_read() {
+        let text = "orders:invoices,orders.dlt:exactly-once";
+        assert_eq!(text.parse::<Expectation>().unwrap().to_string(), text);
+        let wrong = [
+            ("orders:invoices", "IN:OUT:GUARANTEE"),
+            ("orders:invoices:at-least-one", "did you mean `at-least-once`"),
+            ("orders:a,orders:in-order", "named twice"),
+            ("orders::in-order", "not a topic name"),
+            ("__consumer_offsets:a:in-order", "internal"),
+        ];
+        for (text, wanted) in wrong {
+            assert!(text.parse::<Expectation>().unwrap_err().contains(wanted), "{text}");
+        }
+    }
+}

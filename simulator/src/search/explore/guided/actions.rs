@@ -1,0 +1,459 @@
+//! The actions of a guided run. Each is chosen from the current state of the cluster, and is followed by a wait.
+//!
+//! An action is a write, a fault or the end of a fault. It injects only the kinds of fault that the profile allows.
+//! Many waits end after a few protocol events, so that the next action falls between two steps of a protocol.
+
+use super::Part;
+use super::run::{Run, Timed};
+use crate::base::nodes::{Process, Status};
+use crate::engine::kernel::signals::Message;
+use crate::scenarios::condition::{Condition, ControllerIs, LeaderIs};
+use crate::scenarios::step::{
+    Between, Cut, DeleteRecords, Link, Messages, PowerOff, Step, SurvivesWord, When,
+};
+use crate::scenarios::words::{Many, Partition, Role, Span, Table};
+use crate::search::explore::budget::{Budget, collect_damaged};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::faults::{About, FaultBuilder, PATIENCE};
+use crate::search::explore::profile::FaultKind;
+use crate::search::explore::settings::{broker, millis};
+use crate::search::explore::workload::Planned;
+use crate::search::explore::{controllers, log, quorum};
+use kafka::collections::{Collect, SharedSort};
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+use std::collections::BTreeSet;
+
+/// The kinds of action.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Action {
+    /// A producer sends records.
+    Write,
+    /// A transactional producer makes its next call.
+    Transact,
+    /// An open fault ends.
+    End,
+    /// Leadership of a partition moves.
+    MoveLeader,
+    /// A partition gains or loses a replica.
+    Reassign,
+    /// A follower stops replicating.
+    HoldReplication,
+    /// A fault of a blind plan, of a kind that the profile allows.
+    Fault,
+    /// A fault of a KRaft controller.
+    ControllerFault,
+    /// A fault hits the node that reported the latest protocol event.
+    HitLatestNode,
+    /// The next message like a recent one is held or lost.
+    Intercept,
+    /// Records are deleted, up to an offset inside the log.
+    DeleteRecords,
+    /// A consumer starts again at the earliest offset.
+    Rewind,
+    /// A consumer repeatedly looks up the latest offset, while the next actions run.
+    SeekToEnd,
+    /// Members of the group leave or change their subscriptions.
+    Resubscribe,
+    /// Nothing happens before the wait.
+    Wait,
+}
+
+/// The delay after which a fault ends, unless it stays open.
+const DURATIONS: [u64; 6] = [5, 100, 600, 2_000, 5_000, 12_000];
+
+/// The steps of an action. `None` if the action is not possible in the current state.
+pub(super) type Steps = Option<Vec<Planned>>;
+
+impl Run<'_> {
+    /// Chooses and starts action number `ordinal` of a trial, and then waits.
+    pub fn act(&mut self, draws: &Draws, ordinal: u32) {
+        let (choice, draw) = (Part::Action.draw(draws, ordinal), Part::Steps.draw(draws, ordinal));
+        let actions = self.possible_actions(draws);
+        // An action that turns out to be impossible is replaced, up to two times.
+        for place in 0..3 {
+            let action = choice.weighed(place, &actions);
+            self.last_action = Some(action);
+            let steps = match action {
+                Action::End => {
+                    self.end(draw.up_to(0, self.open.len() as u64 - 1) as usize);
+                    break;
+                }
+                Action::Write => Some(self.write(draw, self.partition(choice))),
+                Action::Transact => self.transact(draw),
+                Action::MoveLeader => self.move_leader(draw),
+                Action::Reassign => self.reassign(draw, self.partition(choice)),
+                Action::HoldReplication => self.hold_replication(draw, self.partition(choice)),
+                Action::Fault => self.fault(draw, self.partition(choice)),
+                Action::ControllerFault => self.controller_fault(draw),
+                Action::HitLatestNode => self.observer.last_node.and_then(|node| self.hit(node, draw)),
+                Action::Intercept => match &self.observer.recent[..] {
+                    [] => None,
+                    recent => Some(self.intercept(draw.of(0, recent), draw)),
+                },
+                Action::DeleteRecords => self.delete_records(draw, self.partition(choice)),
+                Action::Rewind => Some(self.rewind_steps()),
+                Action::SeekToEnd => Some(self.seek_to_end(draw, self.partition(choice))),
+                Action::Resubscribe => self.resubscribe(draw),
+                Action::Wait => Some(Vec::new()),
+            };
+            if let Some(steps) = steps {
+                self.start(self.adapted(steps), action != Action::SeekToEnd && choice.in_ten(4, 7));
+                break;
+            }
+        }
+        self.wait(choice);
+    }
+
+    /// Holds or drops a message that is about to be sent, and waits until it has been sent. Sometimes the connection
+    /// then breaks, so that the request fails before its timeout.
+    pub fn intercept_next(&mut self, message: Message, draws: &Draws) {
+        let draw = Part::Steps.draw(draws, u32::MAX);
+        let steps = self.intercept(message, draw);
+        self.start(steps, draw.in_ten(9, 8));
+        self.advance(self.now() + Micros(2), usize::MAX);
+        if draw.one_in(10, 4) && self.injects(FaultKind::Reset) {
+            let between = [message.client, message.server].map(|node| self.role(node));
+            self.start(vec![at_once(Step::Reset(Between { between }))], false);
+        }
+    }
+
+    /// Returns the weight of each kind of action in the current state.
+    fn possible_actions(&self, draws: &Draws) -> Vec<(Action, u32)> {
+        let root = self.root;
+        let only_if = |condition: bool, weight: u32| if condition { weight } else { 0 };
+        let has_applications = !root.shape.members.is_empty() || !root.shape.transactional.is_empty();
+        let mut actions = vec![
+            (Action::Write, if has_applications { 8 } else { 20 }),
+            (Action::Transact, only_if(!root.shape.transactional.is_empty(), 40)),
+            (Action::End, only_if(!self.open.is_empty(), 12 + 4 * self.open.len() as u32)),
+            (Action::MoveLeader, if has_applications { 8 } else { 16 }),
+            (
+                Action::HoldReplication,
+                only_if(root.allows(FaultKind::HoldFetch), if has_applications { 2 } else { 10 }),
+            ),
+            (Action::Reassign, only_if(root.allows(FaultKind::Reassign), 4)),
+            (Action::Fault, 16),
+            (Action::ControllerFault, only_if(!root.controller_faults.is_empty(), 4)),
+            (Action::HitLatestNode, 12),
+            (Action::Intercept, 8),
+            (Action::DeleteRecords, only_if(root.allows(FaultKind::DeleteRecords), 3)),
+            (Action::Rewind, only_if(root.is_generated, 1)),
+            (Action::Wait, 4),
+            (Action::SeekToEnd, only_if(root.is_generated && root.shape.second_consumer, 4)),
+            (Action::Resubscribe, only_if(!root.shape.members.is_empty(), 6)),
+        ];
+        // Swarm testing: a run has mostly the same few kinds of action, which are chosen with its root. Some trials
+        // choose anew.
+        let own = Part::Trial.draw(draws, 1);
+        let swarm = if own.one_in(0, 3) { own } else { root.swarm };
+        for (place, (action, weight)) in actions.iter_mut().enumerate() {
+            *weight *= match (self.last_action, *action) {
+                (Some(Action::Write), Action::Write) => 1,
+                // A new leader matters once it has written, and a write matters if the leader changes before it is
+                // replicated.
+                (Some(Action::MoveLeader | Action::HoldReplication), Action::Write) => 12,
+                (Some(Action::Write), Action::MoveLeader) => 8,
+                (_, Action::Write | Action::Transact | Action::End) => 4,
+                _ => swarm.of(1 + place, &[0, 2, 4, 12]),
+            };
+        }
+        actions
+    }
+
+    /// Waits for some protocol events, for a short time, or for longer than a timeout.
+    fn wait(&mut self, draw: Draw) {
+        let shape = &self.root.shape;
+        let timeout =
+            draw.of(12, &[shape.session, shape.session, shape.lag, shape.request.unwrap_or(shape.socket)]);
+        let (longest, events) = match draw.up_to(10, 19) {
+            0..4 => (timeout + millis(1_000), draw.between(11, 1, 4) as usize),
+            4..7 => (millis(2_000), draw.between(11, 5, 30) as usize),
+            7..8 => (millis(draw.between(11, 1, 20)), usize::MAX),
+            8..13 => (millis(draw.between(11, 30, 200)), usize::MAX),
+            13..17 => (millis(draw.between(11, 520, 1_200)), usize::MAX),
+            17..18 => (millis(draw.between(11, 1_200, 4_000)), usize::MAX),
+            _ => (timeout + millis(draw.between(11, 100, 1_500)), usize::MAX),
+        };
+        self.advance(self.now() + longest, events);
+    }
+
+    /// Adapts steps to a KRaft cluster.
+    fn adapted(&self, planned: Vec<Planned>) -> Vec<Planned> {
+        if self.world().nodes.has_zookeeper() {
+            return planned;
+        }
+        let adapt = |(after, step): Planned| {
+            let mut steps = vec![step];
+            quorum::adapt_steps(&mut steps, self.root.era());
+            Some((after, steps.pop()?))
+        };
+        planned.into_iter().filter_map(adapt).collect()
+    }
+
+    /// Chooses a partition, as an index into the root's list.
+    pub(super) fn partition(&self, draw: Draw) -> usize {
+        let any = draw.up_to(6, self.root.shape.partitions.len() as u64 - 1) as usize;
+        if draw.one_in(5, 8) { any } else { self.root.focus }
+    }
+
+    fn role(&self, node: NodeId) -> Role {
+        Role::Node(self.world().nodes.name(node).to_owned())
+    }
+
+    /// Forces a leader election at once, by fencing or killing the leader or by a preferred election. The partition is
+    /// the one that most actions of this run target, or one of `__consumer_offsets` or `__transaction_state`.
+    fn move_leader(&mut self, draw: Draw) -> Steps {
+        let (root, world) = (self.root, self.world());
+        let internal: Vec<TopicPartition> =
+            world.checks.history.partitions().filter(|of| log::is_internal(of.topic.name())).collect();
+        let of = match !internal.is_empty() && draw.in_ten(0, 6) {
+            true => draw.of(1, &internal),
+            false => root.shape.partitions[root.focus].0,
+        };
+        let state = world.checks.history.get(of)?.state.as_ref()?;
+        let leader = self.role(world.nodes.broker_node(state.leader)?);
+        let kind = draw.weighed(
+            2,
+            &[(FaultKind::ExpireSession, 3), (FaultKind::Kill, 3), (FaultKind::ElectPreferred, 4)],
+        );
+        let steps = match kind {
+            FaultKind::ExpireSession => vec![at_once(Step::Fence(leader))],
+            FaultKind::Kill => vec![
+                at_once(Step::Kill(leader.clone())),
+                at_once(Step::Fence(leader.clone())),
+                (duration(draw), Step::Restart(leader)),
+            ],
+            _ => {
+                let mut replicas: Vec<i32> =
+                    world.nodes.control_plane().assignment(of).iter().map(|id| id.0).collect();
+                let others: Vec<i32> =
+                    state.isr.iter().filter(|id| **id != state.leader).map(|id| id.0).collect();
+                let next = (!others.is_empty()).then(|| draw.of(3, &others))?;
+                let is_preferred = replicas.first() == Some(&next);
+                replicas.shared_sort_by_key(|id| *id != next);
+                let elect = Step::ElectPreferred(Many(vec![Partition(of)]));
+                let reorder = Step::Reassign(Table(vec![(of.to_string(), replicas)]));
+                let steps = if is_preferred {
+                    vec![elect]
+                } else {
+                    vec![reorder, after(of, millis(60), vec![elect])]
+                };
+                vec![at_once(after(of, Micros::ZERO, steps))]
+            }
+        };
+        self.injects(kind).then_some(steps)
+    }
+
+    /// Adds, removes or replaces one replica. Unlike a blind plan, this also reassigns a partition without a leader.
+    fn reassign(&mut self, draw: Draw, partition: usize) -> Steps {
+        let (shape, world) = (&self.root.shape, self.world());
+        let of = shape.partitions[partition].0;
+        let mut replicas: Vec<i32> =
+            world.nodes.control_plane().assignment(of).iter().map(|id| id.0).collect();
+        let others: Vec<i32> = (0..shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
+        let adds = !others.is_empty() && (replicas.len() == 1 || draw.in_ten(0, 6));
+        if !replicas.is_empty() && (!adds || draw.one_in(1, 3)) {
+            replicas.remove(draw.up_to(2, replicas.len() as u64 - 1) as usize);
+        }
+        replicas.extend(adds.then(|| draw.of(3, &others)));
+        let has_controller = Condition::Controller(ControllerIs { is: None, epoch: None });
+        let reassign =
+            (!replicas.is_empty()).then(|| Step::Reassign(Table(vec![(of.to_string(), replicas)])))?;
+        let step = Step::When(When {
+            within: Some(Span(PATIENCE)),
+            ..When::at_once(has_controller, vec![reassign])
+        });
+        self.injects(FaultKind::Reassign).then(|| vec![at_once(step)])
+    }
+
+    /// Returns whether the profile allows a kind of fault, and if so counts it as injected.
+    pub(super) fn injects(&mut self, kind: FaultKind) -> bool {
+        let is_allowed = self.root.allows(kind);
+        self.faults.extend(is_allowed.then_some(kind));
+        is_allowed
+    }
+
+    /// Holds the replication requests or responses of one follower, or of all followers of a broker.
+    fn hold_replication(&mut self, draw: Draw, partition: usize) -> Steps {
+        let replicas = draw.shuffled(0, &self.root.shape.partitions[partition].1);
+        let node = |id: &i32| Role::Node(broker(*id as u32));
+        let (from, to) = match draw.up_to(8, 5) {
+            0 => (None, None),
+            1 => (None, Some(node(&replicas[0]))),
+            2 => (Some(node(&replicas[0])), None),
+            _ => (Some(node(&replicas[0])), Some(node(replicas.get(1)?))),
+        };
+        let sides: &[bool] = draw.of(9, &[&[false], &[true], &[false, true], &[false, true]]);
+        let mut kinds: Vec<(ApiKey, bool)> =
+            sides.iter().map(|response| (ApiKey::Fetch, *response)).collect();
+        kinds.extend(draw.one_in(10, 2).then_some((ApiKey::OffsetsForLeaderEpoch, sides[0])));
+        let mut steps = Vec::new();
+        for (api, response) in kinds {
+            let (api, name) = (Some(api.name().to_owned()), self.new_name());
+            let (from, to) = (from.clone(), to.clone());
+            steps.push(at_once(Step::Hold(Messages {
+                api,
+                from,
+                to,
+                response,
+                count: None,
+                name: Some(name.clone()),
+            })));
+            steps.push((duration(draw), Step::Release(name)));
+        }
+        self.injects(FaultKind::HoldFetch).then_some(steps)
+    }
+
+    /// Returns the machines that lose data in the run's past and future steps.
+    fn damaged(&self) -> BTreeSet<String> {
+        let mut damaged = BTreeSet::new();
+        for Timed { step, .. } in self.done.iter().chain(&self.due).chain(self.open.iter().flatten()) {
+            collect_damaged(std::slice::from_ref(step), &mut damaged);
+        }
+        damaged
+    }
+
+    /// Returns the limit on further brokers that may lose data.
+    fn budget(&self) -> Budget {
+        let (shape, damaged) = (&self.root.shape, self.damaged());
+        let mut budget = Budget::of(shape, self.root.may_exceed_guarantee);
+        for id in (0..shape.brokers).filter(|id| damaged.contains(&broker(*id))) {
+            budget.may_damage(id);
+        }
+        budget
+    }
+
+    fn fault(&mut self, draw: Draw, partition: usize) -> Steps {
+        let (root, kind) = (self.root, draw.weighed(0, &self.root.faults));
+        let about = About { focus: Some(partition), victim: None };
+        let mut builder = FaultBuilder::new(&root.shape, draw, self.new_name(), about);
+        builder.make(kind, &mut self.budget());
+        (!builder.planned.is_empty() && self.injects(kind)).then_some(builder.planned)
+    }
+
+    fn controller_fault(&mut self, draw: Draw) -> Steps {
+        let (root, kind) = (self.root, draw.weighed(0, &self.root.controller_faults));
+        let names = controllers::names(&root.validated.scenario().cluster);
+        // This also counts a controller that has only lost power, which errs on the side of fewer wiped disks.
+        let mut wiped = self.damaged().into_iter().filter(|name| names.contains(name)).collect_set();
+        let steps = controllers::fault(kind, draw, self.new_name(), (&names, &root.shape), &mut wiped);
+        (!steps.is_empty() && self.injects(kind)).then_some(steps)
+    }
+
+    /// Stops a node or interrupts its connections.
+    fn hit(&mut self, node: NodeId, draw: Draw) -> Steps {
+        let (slot, role) = (self.world().nodes.slot(node), self.role(node));
+        let (shape, name) = (&self.root.shape, slot.name.to_string());
+        let by = || Many(vec![name.clone()]);
+        let lasting = |begin: Step, end: Step| vec![at_once(begin), (duration(draw), end)];
+        let kill = lasting(Step::Kill(role.clone()), Step::Restart(role.clone()));
+        let pause = lasting(Step::Pause(role.clone()), Step::Resume(role.clone()));
+        let reset = self
+            .latest_peer(node)
+            .map(|peer| vec![at_once(Step::Reset(Between { between: [role.clone(), peer] }))]);
+        let cut = |peer: Role| {
+            let (from, to) = (Many(vec![role.clone()]), Many(vec![peer]));
+            lasting(
+                Step::Cut(Cut { from: from.clone(), to: to.clone(), one_way: false }),
+                Step::Heal(Link { from, to }),
+            )
+        };
+        let mut faults: Vec<(FaultKind, Steps)> = match &*slot.process {
+            _ if slot.status == Status::Down => return None,
+            Process::Broker(process) => {
+                let off = Step::PowerOff(PowerOff { node: role.clone(), survives: SurvivesWord::Nothing });
+                let may_lose_power = self.budget().may_damage(process.id().0 as u32);
+                let mut fenced = kill.clone();
+                fenced.push(at_once(Step::Fence(role.clone())));
+                vec![
+                    (FaultKind::Kill, Some(kill)),
+                    (FaultKind::Kill, Some(fenced)),
+                    (FaultKind::Pause, Some(pause)),
+                    (FaultKind::ExpireSession, Some(vec![at_once(Step::Fence(role.clone()))])),
+                    (FaultKind::PowerOff, may_lose_power.then(|| lasting(off, Step::Restart(role.clone())))),
+                    (FaultKind::CutFromZooKeeper, Some(cut(Role::Node("zookeeper".to_owned())))),
+                    (FaultKind::Cut, self.latest_peer(node).map(cut)),
+                    (FaultKind::Reset, reset),
+                ]
+            }
+            Process::Controller(_) => {
+                vec![(FaultKind::ControllerDies, Some(kill)), (FaultKind::ControllerStandsStill, Some(pause))]
+            }
+            Process::Producer(_) if shape.producers.iter().any(|(own, _)| *own == name) => {
+                let mut restart = kill;
+                restart
+                    .extend(shape.transactional.contains(&name).then(|| (duration(draw), Step::Init(by()))));
+                vec![
+                    (FaultKind::ProducerDies, Some(restart)),
+                    (FaultKind::Pause, Some(pause)),
+                    (FaultKind::Reset, reset),
+                ]
+            }
+            Process::Consumer(_) if shape.members.iter().any(|(own, _)| *own == name) => vec![
+                (FaultKind::MemberDies, Some(kill)),
+                (
+                    FaultKind::MemberStopsPolling,
+                    Some(lasting(Step::StopPolling(by()), Step::PollAgain(by()))),
+                ),
+                (FaultKind::ClientLinkFails, reset),
+            ],
+            Process::Consumer(_) => vec![(FaultKind::Pause, Some(pause)), (FaultKind::Reset, reset)],
+            _ => return None,
+        };
+        faults.retain(|(kind, steps)| steps.is_some() && self.root.allows(*kind));
+        let (kind, steps) = (!faults.is_empty()).then(|| draw.of(0, &faults))?;
+        steps.filter(|_| self.injects(kind))
+    }
+
+    /// Returns the node at the other end of the latest message from or to `node`.
+    fn latest_peer(&self, node: NodeId) -> Option<Role> {
+        let ends = self.observer.recent.iter().rev().map(|message| [message.client, message.server]);
+        let peer = ends.filter(|ends| ends.contains(&node)).flatten().find(|end| *end != node)?;
+        Some(self.role(peer))
+    }
+
+    /// Holds the next messages like `message`, or drops one if the profile breaks connections.
+    fn intercept(&mut self, message: Message, draw: Draw) -> Vec<Planned> {
+        let name = self.new_name();
+        let messages = Messages {
+            api: (message.api != ApiKey::ZooKeeper).then(|| message.api.name().to_owned()),
+            from: Some(self.role(message.client)),
+            to: Some(self.role(message.server)),
+            response: message.is_response,
+            count: draw.in_ten(1, 7).then_some(1),
+            name: Some(name.clone()),
+        };
+        let begin = match draw.one_in(2, 4) && self.injects(FaultKind::Reset) {
+            true => Step::Drop(Messages { count: Some(1), ..messages }),
+            false => Step::Hold(messages),
+        };
+        vec![at_once(begin), (duration(draw), Step::Release(name))]
+    }
+
+    fn delete_records(&mut self, draw: Draw, partition: usize) -> Steps {
+        let of = self.root.shape.partitions[partition].0;
+        let log = self.world().checks.history.get(of)?;
+        let (start, end) = (log.deleted.0, log.committed_end().0);
+        let before = (start < end).then(|| (end - draw.of(0, &[0, 0, 1, 2, 5])).max(start + 1))?;
+        let delete = Step::DeleteRecords(DeleteRecords { of: Partition(of), before, refused: None });
+        self.injects(FaultKind::DeleteRecords).then(|| vec![at_once(after(of, Micros::ZERO, vec![delete]))])
+    }
+}
+
+pub(super) fn at_once(step: Step) -> Planned {
+    (Micros::ZERO, step)
+}
+
+/// Chooses how long a fault lasts.
+pub(super) fn duration(draw: Draw) -> Micros {
+    millis(draw.of(20, &DURATIONS))
+}
+
+/// Returns a step that runs admin commands in the background, `delay` after the partition has a leader.
+fn after(of: TopicPartition, delay: Micros, steps: Vec<Step>) -> Step {
+    let condition = Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None });
+    let after = (delay > Micros::ZERO).then_some(Span(delay));
+    Step::When(When { condition, within: Some(Span(PATIENCE)), after, steps })
+}

@@ -1,0 +1,61 @@
+//! The guided search (`trial explore --guided`). It chooses faults while a run is in progress, and continues runs from
+//! states that few others have reached.
+//!
+//! The search without `--guided` is called *blind*, because it generates each scenario before the run.
+//!
+//! 1. A run starts from a random cluster, called its [`root`]. The search chooses [`actions`] one at a time from the
+//!    current state: a write, a fault, or the end of a fault. Then it ends all faults and checks that the cluster
+//!    recovers ([`run`]).
+//! 2. Each protocol event of the run is reduced to abstract [`states`], such as "a follower that is two leader epochs
+//!    behind truncates its log while a response to it is held".
+//! 3. The [`corpus`] keeps one run for each state, and counts how many runs have reached the state.
+//! 4. A [`batch`] takes a rare state, repeats its run up to that moment, and continues several times from there.
+//!    Other batches start a new cluster.
+//! 5. [`triage`] decides which failures are worth finding the cause of.
+//!
+//! [`search`] runs batches in rounds, and [`store`] saves the corpus between searches. Only [`triage`] uses the causes
+//! that the search has established.
+//!
+//! No decision depends on a rule. Some actions and settings were, however, chosen to reach bugs of the catalogue: the
+//! binary keys in [`applications`] are the two marker keys of KAFKA-14055, its `seekToEnd` calls expose KIP-207, and
+//! the aged group in [`root`] prepares KIP-211. Finding those bugs is no evidence that the search finds unknown ones.
+
+mod actions;
+mod applications;
+mod batch;
+mod corpus;
+mod replicas;
+mod root;
+mod run;
+mod search;
+mod states;
+mod store;
+#[cfg(test)]
+mod tests;
+mod triage;
+
+pub use search::GuidedSearch;
+pub use store::Store;
+
+use super::draw::{Draw, Draws};
+
+/// What a random value of the guided search is used for.
+#[derive(Copy, Clone)]
+enum Part {
+    /// The variation of a run's cluster and workload.
+    Root,
+    /// The choice of the state from which a batch continues.
+    Selection,
+    /// The number of actions in a trial, and how the trial ends.
+    Trial,
+    /// The kind of an action, and the wait after it.
+    Action,
+    /// The steps of an action.
+    Steps,
+}
+
+impl Part {
+    fn draw(self, draws: &Draws, ordinal: u32) -> Draw {
+        draws.of_guided(self as u16, ordinal)
+    }
+}

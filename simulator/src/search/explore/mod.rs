@@ -1,0 +1,51 @@
+//! Random testing (`trial explore`): generates clusters, settings, workloads and faults, and checks each run. A failure
+//! is reported as a replay line and a scenario file.
+//!
+//! A generated scenario is called a [`plan`], and has the same form as a hand-written one. Its cluster and settings are
+//! generated, or given by the user ([`base_cluster`]). It has a [`workload`], individual [`faults`], [`bursts`] of
+//! related faults, optional [`extensions`], and a final phase that heals the faults ([`heal`]). The [`profile`] selects
+//! the kinds of fault, [`budget`] limits how many machines may lose data, and [`draw`] supplies all random numbers.
+//!
+//! [`trial`] runs one generated scenario. [`search`] summarizes many runs, which may be split across processes
+//! ([`parts`]), and [`coverage`] counts what occurred in them. For a failing run, [`mod@line`] provides the command
+//! line that repeats it, and [`found`] writes its executed steps to a scenario file.
+//!
+//! The module `guided` searches with feedback instead of generating every scenario anew.
+//!
+//! Other modules minimize a failing scenario and explain its failure. They need only the scenario file.
+
+pub mod base_cluster;
+pub mod budget;
+pub mod bursts;
+mod clients;
+mod consumer_protocol;
+mod controllers;
+pub mod coverage;
+pub mod draw;
+mod extensions;
+mod extras;
+pub mod faults;
+pub mod figures;
+pub mod found;
+mod groups;
+#[cfg(feature = "cli")]
+pub mod guided;
+pub mod heal;
+pub mod line;
+mod load;
+mod log;
+mod metadata;
+mod own_applications;
+pub mod parts;
+pub mod plan;
+pub mod profile;
+pub(crate) mod progress;
+mod quorum;
+pub mod report;
+pub mod search;
+pub mod settings;
+mod share;
+mod transactions;
+mod transforms;
+pub mod trial;
+pub mod workload;

@@ -1,0 +1,102 @@
+//! Runs the applications and the traffic of the user's `--cluster` file in a generated scenario.
+//!
+//! They start five seconds before the first fault, so that groups have formed, and workloads last until the faults end.
+//! The generated workload is used only if the file has no traffic. Instances of a `transform` are paused or killed in
+//! addition to the faults of the profile.
+
+use super::base_cluster::{BaseCluster, Own};
+use super::draw::{Draws, Purpose};
+use super::settings::{Shape, millis};
+use super::workload::Planned;
+use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::run::own_applications::{OwnApplications, values};
+use crate::scenarios::step::Step;
+use crate::scenarios::text::json;
+use crate::scenarios::words::{Role, Span};
+use kafka::collections::Collect;
+use kafka::time::Micros;
+use std::collections::BTreeSet;
+
+/// How long the applications run before the first fault.
+const WARM_UP: Micros = Micros(5_000_000);
+/// The first ordinal of the random values for the faults of `transform` instances.
+const FIRST_DRAW: u32 = 1_000;
+
+impl BaseCluster {
+    /// Returns the applications of the user's file, and the base cluster that has all their clients and topics.
+    pub(super) fn with_applications(&self) -> Option<(BaseCluster, OwnApplications)> {
+        let own = self.cluster.as_ref()?;
+        let applications = own.applications.clone().filter(|applications| !applications.steps.is_empty())?;
+        let mut cluster = applications.cluster.clone();
+        for (name, spec) in &mut cluster.topics.0 {
+            *spec = own.cluster.topics.get(name).unwrap_or(spec).clone();
+        }
+        // Generated steps need a producer that neither belongs to a `transform` nor uses transactions.
+        if applications.free_producer().is_none() {
+            let name =
+                (1..).map(|it| format!("producer-{it}")).find(|name| cluster.clients.get(name).is_none())?;
+            cluster.clients.0.push((name, ClientSpec::default()));
+        }
+        let own = Own { file: own.file.clone(), cluster, applications: None };
+        Some((BaseCluster { cluster: Some(own), set: self.set.clone() }, applications))
+    }
+}
+
+/// Makes generated steps leave the producers of a `transform` alone, and apply the faults of groups to the consumers
+/// that subscribe in a step.
+pub(super) fn adapt_shape(own: &OwnApplications, shape: &mut Shape) {
+    let is_outside = |name: &String| own.transform_instances().all(|(_, producer)| producer != name);
+    shape.producers.retain(|(name, _)| is_outside(name));
+    shape.transactional.retain(is_outside);
+    shape.members.retain(|(name, _)| own.transform_instances().all(|(consumer, _)| consumer != name));
+    for step in &own.steps {
+        let Step::Subscribe(subscribe) = step else { continue };
+        for (name, topics) in subscribe.by.0.iter().filter_map(|name| Some((name, subscribe.to.as_ref()?))) {
+            shape.members.retain(|(known, _)| known != name);
+            shape.members.push((name.clone(), topics.clone()));
+        }
+    }
+}
+
+/// Pauses or kills each instance of a `transform` in one scenario of two, for less or more than a session timeout.
+pub(super) fn faults(own: &OwnApplications, draws: &Draws, window: Micros) -> Vec<Planned> {
+    let mut planned = Vec::new();
+    for (ordinal, (consumer, producer)) in (FIRST_DRAW..).zip(own.transform_instances()) {
+        let draw = draws.about(Purpose::Transforms, ordinal);
+        let stops = Micros(draw.up_to(1, window.0));
+        let returns = stops + millis(draw.of(2, &[500, 12_000, 50_000]));
+        for client in [consumer, producer].map(|name| Role::Node(name.clone())) {
+            planned.extend(match draw.up_to(0, 3) {
+                0 => vec![(stops, Step::Kill(client.clone())), (returns, Step::Restart(client))],
+                1 => vec![(stops, Step::Pause(client.clone())), (returns, Step::Resume(client))],
+                _ => Vec::new(),
+            });
+        }
+    }
+    planned
+}
+
+/// Puts the steps that start the applications in front of the generated `steps`, and returns how many there are.
+pub(super) fn start(mut own: OwnApplications, window: Micros, steps: &mut Vec<Step>) -> usize {
+    own.extend_workloads(WARM_UP + window);
+    // A value identifies its record, so a generated step must not produce a value of the user's file.
+    let taken: BTreeSet<&String> = own.steps.iter().flat_map(values).collect_set();
+    if steps.iter().flat_map(values).any(|value| taken.contains(value)) {
+        rename_values(steps, &taken);
+    }
+    own.steps.push(Step::RunFor(Span(WARM_UP)));
+    let count = own.steps.len();
+    steps.splice(0..0, own.steps);
+    count
+}
+
+/// Appends `~` to each of the `taken` values in generated steps and in their conditions.
+fn rename_values(steps: &mut Vec<Step>, taken: &BTreeSet<&String>) {
+    let generated: BTreeSet<&String> =
+        steps.iter().flat_map(values).filter(|it| taken.contains(it)).collect_set();
+    let mut json = serde_json::to_string(steps).expect("steps serialize to JSON");
+    for value in generated {
+        json = json.replace(&format!("\"{value}\""), &format!("\"{value}~\""));
+    }
+    *steps = json::from_str(&json).expect("generated values are plain words");
+}

@@ -1,0 +1,186 @@
+//! Generates plans. Within one version of Trial, the same release, profile and seed always give the same plan. A plan
+//! has these parts:
+//!
+//! 1. A cluster and its settings, generated ([`super::settings`]) or given by the user ([`super::base_cluster`]).
+//! 2. Several seconds of fault injection, with individual faults ([`super::faults`]) and bursts of related faults
+//!    ([`super::bursts`]). Normally no more machines lose data than Kafka guarantees to survive ([`super::budget`]).
+//! 3. The records that applications send during that time ([`super::workload`]).
+//! 4. The [`super::extensions`] that apply to the plan, such as controller faults or retention.
+//! 5. A final phase in which faults are healed and the cluster must recover ([`super::heal`]).
+//!
+//! Steps are sorted by time and separated by `run_for` steps. A run skips any generated step that is impossible when
+//! its time comes ([`crate::scenarios::run::realise`]).
+
+use super::budget::Budget;
+use super::bursts::Bursts;
+use super::draw::{Draws, Purpose};
+use super::extensions::{AFTER_FAULTS, BEFORE_FAULTS, BEFORE_WORKLOAD, Draft};
+use super::faults::{About, Faults, PATIENCE};
+use super::profile::{FaultKind, Profile};
+use super::settings::{Shape, millis};
+use super::trial::Question;
+use super::workload::{Planned, workload};
+use super::{faults, heal, load, log, own_applications, quorum, transactions};
+use crate::scenarios::cluster::Cluster;
+use crate::scenarios::file::{Scenario, Ties, Verdict};
+use crate::scenarios::run::own_applications::OwnApplications;
+use crate::scenarios::step::Step;
+use crate::scenarios::words::{Span, Table};
+use crate::scenarios::write::without_format;
+use kafka::collections::SharedSort;
+use kafka::time::Micros;
+use std::collections::BTreeSet;
+
+/// A generated scenario, with information about its faults.
+#[derive(Clone, Debug)]
+pub struct GeneratedPlan {
+    pub scenario: Scenario,
+    /// The kinds of fault that the scenario contains.
+    pub kinds: BTreeSet<FaultKind>,
+    /// The index of the first step of the final phase, which heals the faults.
+    pub heals_at: usize,
+}
+
+/// Generates the plan of a seed. Also returns the summary of its cluster.
+pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
+    let (era, profile, draws) = (&question.era, question.profile, Draws::new(seed));
+    let (own_base, own) = question.base.with_applications().unzip();
+    let base = own_base.as_ref().unwrap_or(&question.base);
+    let (cluster, mut shape) = base.build_cluster(&draws, era, profile);
+    own.iter().for_each(|own| own_applications::adapt_shape(own, &mut shape));
+    let window = window(&draws, profile, &cluster);
+    let beyond = profile.beyond_the_contract().is_some_and(|of| draws.about(Purpose::Kinds, 1).one_in(1, of));
+    let mut plan = Draft {
+        era,
+        profile,
+        base,
+        mixes_in_retention: question.mixes_in_retention,
+        budget: Budget::of(&shape, beyond),
+        cluster,
+        shape,
+        window,
+        moments: faults::moments(&draws, window),
+        planned: Vec::new(),
+        kinds: BTreeSet::new(),
+        ends_at: window,
+        repairs: Vec::new(),
+        cleanup: Vec::new(),
+        liveness: Vec::new(),
+    };
+    plan.extend(&draws, BEFORE_WORKLOAD);
+    add_workload(&draws, &mut plan, own.as_ref());
+    plan.extend(&draws, BEFORE_FAULTS);
+    add_faults(&draws, &mut plan);
+    plan.extend(&draws, AFTER_FAULTS);
+
+    let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, .. } = plan;
+    let mut steps = in_order(planned, ends_at);
+    if quorum::has_quorum(&cluster, era) {
+        quorum::adapt_steps(&mut steps, era);
+    }
+    let mut heals_at = steps.len();
+    let mut last = heal::final_steps(&draws, &shape, &steps);
+    // The last of these steps is the wait for recovery.
+    last.splice(last.len() - 1..last.len() - 1, cleanup);
+    steps.extend(repairs.into_iter().chain(last).chain(base.rest(&cluster, era)));
+    heals_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
+    let scenario = Scenario {
+        schema: None,
+        // The title is part of the hash in replay lines and corpora, so it must not be reworded.
+        title: format!("Drawn: {era}, {profile}, seed {seed}"),
+        lesson: None,
+        about: Vec::new(),
+        read: Vec::new(),
+        cluster,
+        seed: Some(seed),
+        ties: Ties::Drawn,
+        phases: question.phases,
+        may_miss: true,
+        rules: Table(question.rules.clone()),
+        in_force: [heal::liveness(&shape), liveness].concat(),
+        steps,
+        what_if: Vec::new(),
+        sees: Vec::new(),
+        told: None,
+        not_since: Table::default(),
+        trace: Some(Vec::new()),
+        verdicts: Table(vec![(era.to_string(), Verdict::default())]),
+    };
+    (GeneratedPlan { scenario, kinds, heals_at }, shape)
+}
+
+/// Chooses the length of the period in which faults may start.
+fn window(draws: &Draws, profile: Profile, cluster: &Cluster) -> Micros {
+    match profile {
+        Profile::Log => log::window(draws, cluster),
+        Profile::Load => load::window(draws),
+        Profile::Share => super::share::window(draws),
+        _ => millis(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000)),
+    }
+}
+
+/// Adds the transactions and the records of the generated producers, and the faults of the user's applications.
+fn add_workload(draws: &Draws, plan: &mut Draft<'_>, own: Option<&OwnApplications>) {
+    let Draft { profile, ref shape, window, ref moments, ref mut planned, .. } = *plan;
+    planned.extend(transactions::workload(draws, shape, window));
+    planned.extend(own.iter().flat_map(|own| own_applications::faults(own, draws, window)));
+    let has_only_transactions = profile == Profile::Transactions && !shape.transactional.is_empty();
+    if !has_only_transactions && !own.is_some_and(OwnApplications::has_traffic) {
+        planned.extend(workload(draws, shape, window, moments));
+    }
+}
+
+/// Adds the bursts and the individual faults of brokers and clients.
+fn add_faults(draws: &Draws, plan: &mut Draft<'_>) {
+    let Draft { profile, ref shape, window, ref moments, .. } = *plan;
+    let kinds = &faults::kinds_among(draws, &profile.general_kinds());
+    let about = draws.about(Purpose::Focus, 0);
+    let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
+    let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);
+    // Most faults target one replica of one partition. In at least half of the trials, it is the initial leader.
+    let (_, replicas) = &shape.partitions[focus];
+    let victim = if about.one_in(3, 2) { replicas[0] } else { about.of(4, replicas) };
+    for number in 0..bursts {
+        let bursts = Bursts { draws, shape, kinds, focus, victim, window };
+        plan.planned.extend(bursts.generate(number, &mut plan.budget, &mut plan.kinds));
+    }
+    let amount = draws.about(Purpose::Kinds, 1);
+    let count = if bursts == 0 { amount.between(0, 2, 9) } else { amount.between(0, 0, 4) };
+    let close = about.one_in(2, 2);
+    let about = About { focus: close.then_some(focus), victim: close.then_some(victim) };
+    let faults = Faults { draws, shape, kinds, moments, window, about };
+    for ordinal in 0..count as u32 {
+        let (kind, steps) = faults.generate(ordinal, &mut plan.budget);
+        if !steps.is_empty() {
+            plan.kinds.insert(kind);
+            plan.planned.extend(steps);
+        }
+    }
+}
+
+/// Sorts the steps by time, and inserts `run_for` steps between them. Running the returned steps takes at least the
+/// duration `window`.
+fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
+    planned.shared_sort_by_key(|(at, _)| *at);
+    let mut steps = Vec::new();
+    let mut now = Micros::ZERO;
+    for (at, step) in planned {
+        if at > now {
+            steps.push(Step::RunFor(Span(Micros(at.0 - now.0))));
+            now = at;
+        }
+        steps.push(step);
+    }
+    // An admin operation, such as a reassignment, waits up to `PATIENCE` for its partition to have a leader. Extend the
+    // scenario by that time, so that no operation is still waiting after the last step.
+    let rest = window.max(now) + PATIENCE;
+    steps.push(Step::RunFor(Span(Micros(rest.0 - now.0))));
+    steps
+}
+
+/// Returns the hash of a generated scenario's text. The `may_miss` flag (which allows steps to have no effect) is left
+/// out of the hash. Every generated scenario sets that flag.
+pub fn hash(plan: &Scenario) -> u64 {
+    let plan = Scenario { may_miss: false, ..plan.clone() };
+    xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())
+}

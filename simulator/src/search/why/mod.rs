@@ -1,0 +1,44 @@
+//! Explains why a scenario fails, and which changes would prevent the failure.
+//!
+//! 1. [`failure`]: the ways in which a run can fail. A run either violates a correctness property, or loses records in
+//!    a way that its settings allow, such as `acks=1`.
+//! 2. [`case`]: a test case, which consists of a scenario, a Kafka release and a seed. A test case can be rerun with
+//!    one of Kafka's behaviours changed, or with a step removed. Steps that cannot be carried out are skipped.
+//! 3. [`search`]: identifies the cause of a failure by finding a fix ([`fixing_changes`]) that makes the run pass. A
+//!    fix applies behaviours of later releases ([`change`]), or prevents known Kafka bugs ([`known`]). The fix must be
+//!    relevant to the violated property (`scope`), and must also work with different timing (`confirm`). A known bug is
+//!    accepted as the cause only if the run shows evidence of it (`evidence`).
+//! 4. [`causes`]: searches for the cause of every failure of a randomly generated test case. [`only_known`] checks
+//!    whether all of those causes are known Kafka bugs.
+//! 5. [`mod@slice`]: selects the events that led to the failure, by following their causes backwards from the
+//!    violation.
+//! 6. [`variations`]: checks whether the test case still fails with each behaviour change of a later release, and
+//!    without each step.
+//! 7. [`chances`]: estimates the probability of the failure at each point of the run. A jump in the probability shows
+//!    where the failure became likely.
+//! 8. [`report`]: formats the results as text and as JSON.
+
+pub mod case;
+pub mod causes;
+pub mod chances;
+pub mod change;
+mod confirm;
+mod deleted_producer_state;
+mod evidence;
+pub mod executor;
+pub mod explain;
+pub mod failure;
+pub mod fixing_changes;
+pub mod known;
+mod missed_epoch_start;
+mod missed_tombstone;
+pub mod only_known;
+mod prevention;
+mod related;
+pub mod report;
+pub mod scope;
+pub mod search;
+pub mod slice;
+pub mod variations;
+
+pub use confirm::Support;

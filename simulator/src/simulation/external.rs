@@ -1,0 +1,238 @@
+//! Real clients as nodes of the simulated cluster, for `trial serve`.
+//!
+//! Each `client.id` is an *external* node. It runs no process: its connections are opened and its requests are sent
+//! from outside the simulation, and what arrives for it is collected as [`ExternalEvent`]s. Its packets use the
+//! simulated network like any others, so network faults act on them.
+//!
+//! The first external node, `clients`, stands for all of them in network faults. A node that is added later gets a copy
+//! of its links.
+
+use crate::base::facts::{EventId, Fact, MessageEvent};
+use crate::base::nodes::{ALL_CLIENTS, NodeSlot, Process, Status, client_node_name};
+use crate::base::spec::WorldSpec;
+use crate::engine::kernel::ExternalEvent;
+use crate::engine::kernel::encoding::{self, EventKind};
+use crate::engine::kernel::machine::Machine;
+use crate::engine::kernel::work::{Item, Work};
+use crate::engine::net::connection::OpenerEnd;
+use crate::observers::trace::recorder::Recorder;
+use crate::simulation::World;
+use crate::simulation::external_traffic::ExternalTraffic;
+use kafka::era::Era;
+use kafka::ids::{CallId, ConnectionId, NodeId};
+use kafka::messages::Request;
+use kafka::node::{Channel, Env, Input, Node};
+use kafka::time::Time;
+use std::sync::Arc;
+
+/// The most client ids that get their own node. The connections of further client ids belong to the node `clients`.
+pub(crate) const MOST_CLIENT_IDS: usize = 500;
+
+/// The placeholder process of a real client's node. It does nothing, because the client runs outside the simulation.
+#[derive(Clone)]
+struct Inert;
+
+impl Node for Inert {
+    fn step(&mut self, _: Input, _: &mut Env<'_>) {}
+
+    fn deadline(&self) -> Option<Time> {
+        None
+    }
+}
+
+impl World {
+    /// Adds the node `clients`, which allows further external nodes, and limits the size of the timeline.
+    pub fn accept_external_clients(&mut self, spec: &WorldSpec, era: &Era) {
+        let machine = Machine::new(Arc::new(Process::Custom(Box::new(Inert))), spec);
+        self.nodes.all_clients = Some(NodeId(self.nodes.slots.len() as u16));
+        self.kernel.network.rules.all_clients = self.nodes.all_clients;
+        self.recorder = Recorder::for_real_clients();
+        // Copy ZooKeeper's links: no step has run yet, so they still have the default latency and bandwidth.
+        self.add_external_node(ALL_CLIENTS, era.clone(), machine, NodeId::ZOOKEEPER);
+    }
+
+    /// Returns the node of the real client with this `client.id`, and adds it if it is new.
+    pub fn external_node(&mut self, client_id: &str) -> NodeId {
+        let all = self.nodes.all_clients.expect("the cluster accepts external clients");
+        let name = client_node_name(client_id);
+        if let Some(known) = self.nodes.find(&name) {
+            return known;
+        }
+        if self.nodes.external().count() > MOST_CLIENT_IDS {
+            return all;
+        }
+        let (era, machine) =
+            (self.nodes.slot(all).era.clone(), self.kernel.machines[usize::from(all.0)].clone());
+        let node = self.add_external_node(&name, era, machine, all);
+        for (_, broker) in Vec::from_iter(self.nodes.broker_nodes()) {
+            self.configure_broker(broker, |broker| broker.add_client_id(node, client_id));
+        }
+        node
+    }
+
+    /// Starts a further node for admin commands. Faults that name `operator` apply to it too.
+    pub(crate) fn add_operator(&mut self) -> NodeId {
+        let first = self.nodes.operators().next().expect("every world has an operator");
+        let name = format!("{}-{}", self.nodes.name(first), self.nodes.operators().count() + 1);
+        let (era, machine) =
+            (self.nodes.slot(first).era.clone(), self.kernel.machines[usize::from(first.0)].clone());
+        let node = self.add_node(&name, era, machine, first);
+        self.kernel.network.rules.aliases.insert(node, first);
+        self.start_process(node, EventId::default());
+        node
+    }
+
+    fn add_external_node(&mut self, name: &str, era: Era, machine: Machine, links_of: NodeId) -> NodeId {
+        let node = self.add_node(name, era, machine, links_of);
+        let slot = &mut self.nodes.slots[usize::from(node.0)];
+        (slot.status, slot.life) = (Status::Up, 1);
+        self.change_accounts(|accounts| _ = accounts.real.insert(node));
+        let event = self.begin(EventKind::Start, node, EventId::default(), 1);
+        self.finish(event);
+        node
+    }
+
+    /// Adds a node that is down, and whose process would do nothing.
+    pub(super) fn add_idle_node(&mut self, name: &str) -> NodeId {
+        let all = self.nodes.all_clients.expect("the cluster accepts external clients");
+        let (era, machine) =
+            (self.nodes.slot(all).era.clone(), self.kernel.machines[usize::from(all.0)].clone());
+        self.add_node(name, era, machine, all)
+    }
+
+    /// Adds a node whose process has not started.
+    fn add_node(&mut self, name: &str, era: Era, machine: Machine, links_of: NodeId) -> NodeId {
+        let node = NodeId(self.nodes.slots.len() as u16);
+        let process = Arc::clone(&machine.pristine);
+        self.nodes.slots.push(NodeSlot { name: name.into(), era, status: Status::Down, life: 0, process });
+        self.kernel.machines.push(machine);
+        self.kernel.scheduler.turns.grow(self.nodes.slots.len());
+        self.kernel.network.add_node(node, links_of);
+        self.metrics.add_node();
+        self.moments.iter_mut().for_each(|timeline| timeline.add_node());
+        node
+    }
+
+    /// Opens a connection from an external node to a broker. Requests can be sent at once, and wait behind the SYN.
+    /// `certified` is the user that the client's certificate names.
+    pub fn connect_external(
+        &mut self,
+        node: NodeId,
+        broker: NodeId,
+        certified: Option<Arc<str>>,
+    ) -> ConnectionId {
+        let connection =
+            self.kernel.network.connect_external(&mut self.kernel.scheduler, node, broker, self.nodes.now);
+        self.configure_broker(broker, |broker| broker.accept(connection, certified.clone()));
+        connection
+    }
+
+    /// Opens a further connection of an external node, which has the user of its connection `original`.
+    pub fn connect_as(&mut self, original: ConnectionId, (node, broker): (NodeId, NodeId)) -> ConnectionId {
+        let connection = self.connect_external(node, broker, None);
+        if let Process::Broker(broker) = self.process_mut(broker) {
+            broker.accept_as(connection, original);
+        }
+        connection
+    }
+
+    /// Sends a request on a connection of an external node. Every request gets a response: with `acks=0`, that is
+    /// [`Response::None`].
+    pub fn send_external(&mut self, connection: ConnectionId, version: i16, request: Request) {
+        let Some(open) = self.kernel.network.connections.get(connection) else { return };
+        let (node, broker, is_alive, call) =
+            (open.opener, open.acceptor, !open.broken, CallId(self.kernel.events));
+        open.outstanding.push_back(call);
+        let event = self.begin(EventKind::Command, node, EventId::default(), connection.0);
+        self.instances.on_request(connection, &request, self.nodes.now);
+        let traffic = ExternalTraffic::Request { connection, call, broker, request: &request };
+        self.observe_external(node, event, traffic);
+        let request = self.kernel.scratch.requests.pack(request);
+        let packet = crate::engine::net::Packet::Request { call, version, expects_answer: true, request };
+        self.transmit_request(
+            event,
+            (node, broker, Channel::Data),
+            (connection, is_alive),
+            packet,
+            self.nodes.now,
+        );
+        self.finish(event);
+    }
+
+    /// Closes the client's end of a connection of an external node.
+    pub fn close_external(&mut self, connection: ConnectionId) -> Option<EventId> {
+        let open = self.kernel.network.connections.get(connection)?;
+        let node = Some(open.opener).filter(|_| open.opener_end != OpenerEnd::Closed)?;
+        let event = self.begin(EventKind::ChannelLost, node, self.kernel.scheduler.cause, connection.0);
+        self.kernel.network.close_external(&mut self.kernel.scheduler, connection, self.nodes.now);
+        self.instances.on_closed(connection);
+        self.observe_external(node, event, ExternalTraffic::Closed { connection });
+        self.finish(event);
+        Some(event)
+    }
+
+    /// Takes the oldest response or loss of a connection that has arrived for an external node.
+    pub fn next_external(&mut self) -> Option<ExternalEvent> {
+        self.kernel.scratch.external.pop_front()
+    }
+
+    /// Returns whether a broker's machine refuses the connections of clients. One without power is silent instead.
+    pub fn refuses_clients(&self, broker: NodeId) -> bool {
+        self.kernel.machines[usize::from(broker.0)].powered
+            && (self.nodes.slot(broker).status == Status::Down || self.nodes.is_closed(broker, Channel::Data))
+    }
+
+    /// Frees the memory of deleted records before the brokers remove their files. Returns at once if there are none.
+    pub fn discard_deleted_records(&mut self) {
+        for (_, node) in self.nodes.broker_nodes() {
+            self.kernel.machines[usize::from(node.0)].disk.discard_deleted_files();
+        }
+        self.checks.forget_batches_of_deleted_topics(self.nodes.now);
+    }
+
+    /// Adds an input from outside the simulation to the run's hash, as an event of its own.
+    pub fn hash_external(&mut self, input: &[u8]) {
+        let node = self.nodes.all_clients.expect("the cluster accepts external clients");
+        let event = self.begin(EventKind::Command, node, EventId::default(), 0);
+        self.kernel.hash.put_bytes(input);
+        self.finish(event);
+    }
+
+    /// Adds a request or an exit to the hash of a run with a service, so that it shows whether the service repeats.
+    pub fn hash_of_service(&mut self, bytes: &[u8]) {
+        if !self.instances.is_empty() {
+            self.kernel.hash.put_bytes(bytes);
+        }
+    }
+
+    /// Handles what arrives for an external node.
+    #[inline(never)]
+    pub(super) fn handle_external(&mut self, node: NodeId, item: Item) -> Option<EventId> {
+        match item.work {
+            Work::Response { connection, call, response } => {
+                let (from, _) = self.kernel.network.as_opened(connection)?;
+                self.kernel.network.complete_call(connection, call).then_some(())?;
+                let event = self.begin(EventKind::Response, node, item.cause, connection.0);
+                encoding::response(&mut self.kernel.hash, &response);
+                if self.is_watched() {
+                    let fact = Fact::Response { to: node, response: &response, event: MessageEvent::Arrived };
+                    self.record(event, from, fact);
+                }
+                self.observe_external(
+                    node,
+                    event,
+                    ExternalTraffic::Response { connection, call, response: &response },
+                );
+                self.kernel.scratch.external.push_back(ExternalEvent::Response(connection, response));
+                self.finish(event);
+                Some(event)
+            }
+            Work::Lost(connection) | Work::ConnectFailed(connection) => {
+                let event = self.close_external(connection)?;
+                self.kernel.scratch.external.push_back(ExternalEvent::Closed(connection));
+                Some(event)
+            }
+            _ => None,
+        }
+    }
+}

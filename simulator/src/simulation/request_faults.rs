@@ -1,0 +1,400 @@
+//! The faults that wait for a request of a producer or consumer: an error response, an eviction, a fencing, a
+//! transaction timeout, or a fault of the instance that has sent the request.
+//!
+//! A fault that is aimed *before* a request happens when the request leaves the client. One that is aimed *after* a
+//! request happens when the broker sends a response without an error. An error response is decided when the request
+//! reaches the broker. At most one fault applies at each of these points: the one that was added first.
+
+use super::World;
+use super::faults::Code;
+use super::incidents::What;
+use super::instances::{InstanceFault, InstanceId};
+use crate::base::facts::{EventId, MessageRuleId, Side};
+use crate::base::groups::GroupView;
+use crate::base::nodes::{Process, Status};
+use crate::engine::net::rules::Verdict;
+use kafka::command::NodeCommand;
+use kafka::error::ErrorCode;
+use kafka::ids::{ConnectionId, NodeId, Topic};
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::node::ReplyTo;
+use kafka::transaction::records::TransactionState;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A point in the exchange of a request: before it arrives ([`Side::Request`]), or after it has succeeded.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Moment {
+    pub side: Side,
+    pub api: ApiKey,
+}
+
+/// A fault that waits for a matching request.
+#[derive(Clone, Debug)]
+pub(crate) struct RequestFault {
+    pub moment: Moment,
+    /// The client that sends the request. `None` is any client, or any real client if the run has instances.
+    pub from: Option<NodeId>,
+    pub instance: Option<InstanceId>,
+    /// A topic that the request must name.
+    pub topic: Option<Topic>,
+    /// How many requests the fault applies to. `None` is all.
+    pub count: Option<u32>,
+    pub action: Action,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Action {
+    Respond {
+        error: ErrorCode,
+        is_executed: bool,
+    },
+    /// A fault for the member or the producer that the request names, if it has this group or transactional id.
+    Client(ClientFault, Option<Arc<str>>),
+    Instance(InstanceFault),
+}
+
+/// What a coordinator does to a client.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum ClientFault {
+    Evict,
+    Fence,
+    TimeOut,
+}
+
+/// A group member or a transactional producer.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Identity {
+    Member { group: Arc<str>, member: Arc<str> },
+    Producer(Arc<str>),
+}
+
+impl Identity {
+    /// Returns the member and the transactional producer that a request names.
+    pub(super) fn all_in(request: &Request) -> impl Iterator<Item = Identity> {
+        let member = match request {
+            Request::JoinGroup(it) => Some((&it.group, &it.member)),
+            Request::SyncGroup(it) => Some((&it.group, &it.member)),
+            Request::Heartbeat(it) => Some((&it.group, &it.member)),
+            Request::ConsumerGroupHeartbeat(it) => Some((&it.group, &it.member)),
+            Request::ShareGroupHeartbeat(it) => Some((&it.group, &it.member)),
+            Request::OffsetCommit(it) => Some((&it.group, &it.member)),
+            Request::TxnOffsetCommit(it) => Some((&it.group.group, &it.group.member)),
+            _ => None,
+        };
+        let producer = match request {
+            Request::Produce(it) => it.transactional_id.as_ref(),
+            Request::AddPartitionsToTxn(it) => Some(&it.transactional_id),
+            Request::AddOffsetsToTxn(it) => Some(&it.transactional_id),
+            Request::TxnOffsetCommit(it) => Some(&it.transactional_id),
+            Request::EndTxn(it) => Some(&it.transactional_id),
+            _ => None,
+        };
+        let member = member.filter(|(_, member)| !member.is_empty());
+        let member =
+            member.map(|(group, member)| Identity::Member { group: group.clone(), member: member.clone() });
+        member.into_iter().chain(producer.cloned().map(Identity::Producer))
+    }
+
+    /// Returns the group or the transactional id.
+    fn name(&self) -> &Arc<str> {
+        let (Identity::Member { group: name, .. } | Identity::Producer(name)) = self;
+        name
+    }
+}
+
+impl ClientFault {
+    /// Returns the APIs whose requests name the member or producer that this fault needs.
+    pub fn apis(self) -> &'static [ApiKey] {
+        use ApiKey::*;
+        match self {
+            ClientFault::Evict => &[
+                JoinGroup,
+                SyncGroup,
+                Heartbeat,
+                ConsumerGroupHeartbeat,
+                OffsetCommit,
+                TxnOffsetCommit,
+                ShareGroupHeartbeat,
+            ],
+            ClientFault::Fence | ClientFault::TimeOut => {
+                &[Produce, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn]
+            }
+        }
+    }
+}
+
+/// What the faults need to know about a request.
+#[derive(Clone, Debug)]
+struct Summary {
+    api: ApiKey,
+    client: NodeId,
+    instance: Option<InstanceId>,
+    topics: Vec<Topic>,
+    identities: Vec<Identity>,
+}
+
+/// What happens to the response of a request that a broker is handling.
+#[derive(Clone, Debug)]
+enum Planned {
+    /// The client receives this response instead.
+    Replaced(Box<Response>),
+    /// A fault may be aimed after the request.
+    Watched(Summary),
+}
+
+/// The faults that wait for requests.
+#[derive(Clone, Default, Debug)]
+pub struct RequestFaults {
+    /// The faults that can still apply, oldest first.
+    waiting: Vec<(MessageRuleId, RequestFault)>,
+    /// The number of requests to which each fault has applied, if there were any.
+    taken: BTreeMap<MessageRuleId, u32>,
+    /// The number of faults so far.
+    added: usize,
+    /// The plan for the response that is due next on each connection.
+    planned: BTreeMap<ConnectionId, Planned>,
+}
+
+impl RequestFaults {
+    /// Returns whether no request or response has to be examined.
+    #[inline]
+    pub(super) fn is_idle(&self) -> bool {
+        self.waiting.is_empty() && self.planned.is_empty()
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Returns whether the fault has applied to a request.
+    pub fn has_applied(&self, id: MessageRuleId) -> bool {
+        self.taken.contains_key(&id)
+    }
+
+    /// Returns the number of faults that have found no request.
+    #[cfg(feature = "cli")]
+    pub fn never_applied(&self) -> usize {
+        self.added - self.taken.len()
+    }
+
+    pub(super) fn remove(&mut self, id: MessageRuleId) {
+        self.waiting.retain(|(own, _)| *own != id);
+    }
+
+    /// Counts a request for the fault at `index`. Returns whether it is the fault's first.
+    fn take(&mut self, index: usize) -> bool {
+        let (id, fault) = &self.waiting[index];
+        let taken = *self.taken.entry(*id).and_modify(|taken| *taken += 1).or_insert(1);
+        if fault.count == Some(taken) {
+            self.waiting.remove(index);
+        }
+        taken == 1
+    }
+}
+
+impl World {
+    /// Adds a fault that waits for a request. [`World::remove_message_rule`] removes it.
+    pub(crate) fn add_request_fault(&mut self, fault: RequestFault) -> MessageRuleId {
+        let event = self.fault(Code::AddRequestFault, NodeId::ZOOKEEPER, &[]);
+        self.kernel.hash.put_bytes(format!("{fault:?}").as_bytes());
+        let id = self.kernel.network.rules.new_id();
+        self.request_faults.waiting.push((id, fault));
+        self.request_faults.added += 1;
+        self.finish(event);
+        id
+    }
+
+    /// Returns the coordinator that can apply `fault` to `victim` now, and the command for it.
+    pub(crate) fn command_for(&self, fault: ClientFault, victim: &Identity) -> Option<(NodeId, NodeCommand)> {
+        let mut running =
+            self.nodes.brokers().filter(|(node, _)| self.nodes.slot(*node).status == Status::Up);
+        running.find_map(|(node, broker)| {
+            let transaction = |id| broker.transactions()?.transaction(id);
+            let command = match (fault, victim.clone()) {
+                (ClientFault::Evict, Identity::Member { group, member }) => {
+                    let known = GroupView::of(broker.groups(), &group)?;
+                    let shares = broker
+                        .groups()
+                        .share_group(&group)
+                        .is_some_and(|it| it.members.contains_key(&member));
+                    let is_member =
+                        shares || known.has(&member) || known.stored.pending.contains_key(&member);
+                    is_member.then_some(NodeCommand::EvictMember { group, member })
+                }
+                (ClientFault::Fence, Identity::Producer(id)) => {
+                    transaction(victim.name()).map(|_| NodeCommand::FenceProducer(id))
+                }
+                (ClientFault::TimeOut, Identity::Producer(id)) => {
+                    let known = transaction(victim.name())?;
+                    let is_open = known.now.state == TransactionState::Ongoing && known.pending.is_none();
+                    is_open.then_some(NodeCommand::TimeOutTransaction(id))
+                }
+                _ => None,
+            };
+            Some((node, command?))
+        })
+    }
+
+    /// Lets the coordinator of `victim` apply `fault`. Returns whether there is such a coordinator. `client` names the
+    /// victim if it belongs to no instance.
+    pub(crate) fn hit_client(
+        &mut self,
+        fault: ClientFault,
+        (victim, client): (&Identity, &str),
+        moment: Option<Moment>,
+    ) -> bool {
+        let Some((coordinator, command)) = self.command_for(fault, victim) else { return false };
+        self.checks.ledger.transactions.on_fault();
+        self.submit(coordinator, command);
+        let name = victim.name().clone();
+        let what = match fault {
+            ClientFault::Evict => What::Evicted { group: name },
+            ClientFault::Fence => What::Fenced { transactional_id: name },
+            ClientFault::TimeOut => What::TimedOut { transactional_id: name },
+        };
+        self.add_incident((self.instances.owner(victim), client), what, moment);
+        true
+    }
+
+    /// Returns `None` if `client` is not a producer or consumer.
+    fn summary(&self, client: NodeId, connection: ConnectionId, request: &Request) -> Option<Summary> {
+        let is_built_in =
+            matches!(*self.nodes.slot(client).process, Process::Producer(_) | Process::Consumer(_));
+        (is_built_in || self.nodes.is_external(client)).then(|| Summary {
+            api: request.api(),
+            client,
+            instance: self.instances.of_connection(connection),
+            topics: request.listed_partitions().iter().map(|partition| partition.topic).collect(),
+            identities: Identity::all_in(request).collect(),
+        })
+    }
+
+    /// Returns the positions of the waiting faults that match a request at `side`.
+    fn matching(&self, side: Side, request: &Summary) -> Vec<usize> {
+        let is_real = self.nodes.is_external(request.client);
+        let matches = |fault: &RequestFault| {
+            let is_sender = match fault.from {
+                None => is_real || self.instances.is_empty(),
+                from => from == Some(request.client) || from == self.nodes.all_clients && is_real,
+            };
+            fault.moment == Moment { side, api: request.api }
+                && is_sender
+                && fault.instance.is_none_or(|instance| request.instance == Some(instance))
+                && fault.topic.is_none_or(|topic| request.topics.contains(&topic))
+        };
+        let waiting = self.request_faults.waiting.iter().enumerate();
+        waiting.filter(|(_, (_, fault))| matches(fault)).map(|(index, _)| index).collect()
+    }
+
+    /// Applies the first fault that is aimed at a request at `side`. Returns what the network does with the message.
+    fn apply_aimed(&mut self, side: Side, request: &Summary) -> Verdict {
+        let moment = Moment { side, api: request.api };
+        for index in self.matching(side, request) {
+            let verdict = match self.request_faults.waiting[index].1.action.clone() {
+                Action::Respond { .. } => None,
+                Action::Client(fault, name) => {
+                    let client = self.nodes.name(request.client).to_owned();
+                    let is_named = |one: &&Identity| name.as_ref().is_none_or(|name| name == one.name());
+                    let mut victims = request.identities.iter().filter(is_named);
+                    victims
+                        .any(|victim| self.hit_client(fault, (victim, &client), Some(moment)))
+                        .then_some(Verdict::Send)
+                }
+                Action::Instance(fault) => {
+                    request.instance.and_then(|instance| self.instances.aim(instance, fault, moment))
+                }
+            };
+            if let Some(verdict) = verdict {
+                self.request_faults.take(index);
+                return verdict;
+            }
+        }
+        Verdict::Send
+    }
+
+    /// Applies the faults to a request that leaves `client`. Returns what the network does with it.
+    #[cold]
+    pub(super) fn before_request(
+        &mut self,
+        client: NodeId,
+        connection: ConnectionId,
+        request: &Request,
+    ) -> Verdict {
+        let summary = self.summary(client, connection, request);
+        summary.map_or(Verdict::Send, |summary| self.apply_aimed(Side::Request, &summary))
+    }
+
+    /// Applies the faults to a request that has reached `broker`. Returns whether the broker must handle it.
+    #[cold]
+    pub(super) fn on_request_arrival(
+        &mut self,
+        event: EventId,
+        (client, broker): (NodeId, NodeId),
+        reply_to: ReplyTo,
+        (request, version): (&Request, i16),
+    ) -> bool {
+        let connection = reply_to.connection;
+        self.request_faults.planned.remove(&connection);
+        let Some(summary) = self.summary(client, connection, request) else { return true };
+        let refusal = self.matching(Side::Request, &summary).into_iter().find_map(|index| {
+            let Action::Respond { error, is_executed } = self.request_faults.waiting[index].1.action else {
+                return None;
+            };
+            Some((index, error, is_executed, request.error_response(error, version)?))
+        });
+        let Some((index, error, is_executed, response)) = refusal else {
+            if self
+                .request_faults
+                .waiting
+                .iter()
+                .any(|(_, fault)| fault.moment == Moment { side: Side::Response, api: summary.api })
+            {
+                self.request_faults.planned.insert(connection, Planned::Watched(summary));
+            }
+            return true;
+        };
+        if self.request_faults.take(index) {
+            let client = self.nodes.name(client).to_owned();
+            let what = What::Refused { api: summary.api, error, is_executed };
+            self.add_incident((summary.instance, &client), what, None);
+        }
+        if is_executed {
+            self.request_faults.planned.insert(connection, Planned::Replaced(Box::new(response)));
+        } else {
+            self.reply(broker, event, self.nodes.now, reply_to, response);
+        }
+        is_executed
+    }
+
+    /// Applies the faults to a response that leaves a broker.
+    #[cold]
+    pub(super) fn before_response(&mut self, connection: ConnectionId, response: &mut Response) {
+        match self.request_faults.planned.remove(&connection) {
+            Some(Planned::Replaced(refusal)) => *response = *refusal,
+            Some(Planned::Watched(mut summary)) if response.first_error(None).is_none() => {
+                // A Fetch request counts only if it has returned records. In a fetch session it need not list them.
+                if let Response::Fetch(fetch) = response {
+                    let with_records = fetch.partitions.iter().filter(|one| !one.records.is_empty());
+                    summary.topics = with_records.map(|one| one.partition.topic).collect();
+                    if summary.topics.is_empty() {
+                        return;
+                    }
+                }
+                let has_succeeded = match response {
+                    Response::ShareFetch(it) => {
+                        it.fetched.values().flatten().any(|it| !it.acquired.is_empty())
+                    }
+                    Response::ShareAcknowledge(it) => {
+                        it.error.is_none() && it.results.values().all(Result::is_ok)
+                    }
+                    _ => true,
+                };
+                if has_succeeded {
+                    self.apply_aimed(Side::Response, &summary);
+                }
+            }
+            Some(Planned::Watched(_)) | None => {}
+        }
+    }
+}
