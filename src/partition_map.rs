@@ -25,7 +25,7 @@ const LINEAR_SEARCH_LIMIT: usize = 16;
 
 impl<V> PartitionMap<V> {
     /// Returns the index of a topic in `topics`.
-    #[inline]
+    #[inline(always)]
     fn find(&self, topic: Topic) -> Option<usize> {
         match self.topics.len() {
             0..=LINEAR_SEARCH_LIMIT => self.topics.iter().position(|(known, _)| *known == topic),
@@ -34,7 +34,7 @@ impl<V> PartitionMap<V> {
     }
 
     /// Returns the value that the map holds for a partition, if any.
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, partition: TopicPartition) -> Option<&V> {
         let (_, values) = &self.topics[self.find(partition.topic)?];
         values.get(usize::try_from(partition.partition).ok()?)?.as_ref()

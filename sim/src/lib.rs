@@ -31,7 +31,13 @@
 mod tools;
 
 #[cfg(feature = "cli")]
-mod serve;
+mod host;
+
+#[cfg(feature = "cli")]
+mod gateway;
+
+#[cfg(feature = "cli")]
+mod harness;
 
 #[cfg(feature = "cli")]
 #[doc(hidden)]

@@ -175,15 +175,34 @@ pub struct RuleInfo {
     pub values: Vec<RuleValue>,
 }
 
+/// Sets one rule. Inlined for all rules, this would make one function that is very slow to compile.
+#[inline(never)]
+fn set_value<R: Rule>(rule: &mut R, value: &str) -> Result<(), UnknownRule> {
+    *rule = R::parse(value).ok_or_else(|| unknown_value(R::NAME, value))?;
+    Ok(())
+}
+
+#[inline(never)]
+fn unknown_value(rule: &'static str, value: &str) -> UnknownRule {
+    UnknownRule::Value { rule, given: value.to_owned() }
+}
+
 impl RuleInfo {
     /// Describes the release-specific Kafka behaviour `R` and all its alternatives.
     pub fn of<R: Rule>() -> RuleInfo {
-        RuleInfo {
-            name: R::NAME,
-            about: R::ABOUT.trim_start(),
-            subject: R::SUBJECT,
-            values: R::VALUES.iter().map(|(_, value)| *value).collect(),
-        }
+        RuleInfo::new(R::NAME, R::ABOUT, R::SUBJECT, R::VALUES.len(), |index| R::VALUES[index].1)
+    }
+
+    /// The part of [`RuleInfo::of`] that is compiled once for all rules.
+    #[inline(never)]
+    fn new(
+        name: &'static str,
+        about: &'static str,
+        subject: Subject,
+        count: usize,
+        value: fn(usize) -> RuleValue,
+    ) -> RuleInfo {
+        RuleInfo { name, about: about.trim_start(), subject, values: (0..count).map(value).collect() }
     }
 }
 
@@ -258,11 +277,7 @@ macro_rules! rules {
             pub fn set(&mut self, rule: &str, value: &str) -> Result<(), UnknownRule> {
                 let rule = original_name(rule);
                 $(if rule == <$rule as Rule>::NAME {
-                    self.$field = <$rule as Rule>::parse(value).ok_or_else(|| UnknownRule::Value {
-                        rule: <$rule as Rule>::NAME,
-                        given: value.to_owned(),
-                    })?;
-                    return Ok(());
+                    return set_value(&mut self.$field, value);
                 })*
                 Err(UnknownRule::Rule(rule.to_owned()))
             }

@@ -1,7 +1,7 @@
 //! Stops a search at Ctrl-C, SIGTERM or SIGHUP. The first signal ends the work cleanly and keeps the results so far;
 //! the second ends the process.
 
-use crate::serve::signals::{self, Signal};
+use crate::host::signals::{self, Signal};
 use simulator::scenarios::problem::Problem;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -2,8 +2,8 @@
 
 use super::new::quoted;
 use super::out::Out;
-use crate::serve::security::{Security, Users};
-use crate::serve::session::Setup;
+use crate::gateway::security::{Security, Users};
+use crate::harness::plan::Setup;
 use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
@@ -29,12 +29,14 @@ impl SecurityOptions {
     /// brokers advertise.
     pub(super) fn apply(
         &self,
-        (setup, ready): (&mut Setup, &ValidScenario),
+        setup: &mut Setup,
+        ready: &ValidScenario,
         host: &str,
         out: &Out,
     ) -> Result<Security, Problem> {
         let users = Users::read(&self.user, self.users.as_deref())?;
-        (setup.users, setup.has_tls) = (users.names(), self.tls.is_some());
+        setup.users = users.names();
+        setup.has_tls = self.tls.is_some();
         let brokers = ready.security_of_brokers(&setup.era);
         let warnings = ready.warnings_for_listener(
             &brokers,

@@ -6,14 +6,20 @@ use super::new::quoted;
 use super::options::{self, Settings, Which};
 use super::out::Out;
 use super::security::{SecurityOptions, command_words};
-use super::served::{Cluster, brokers_of, without_secret};
-use crate::serve::chaos::{Faults, Profile};
-use crate::serve::program::Program;
-use crate::serve::security::Security;
-use crate::serve::session::verdict::Verdict;
-use crate::serve::session::{RecordId, Setup};
-use crate::serve::{self, Command, Event, Options, Stopped};
+use super::served::{Cluster, without_secret};
+use crate::gateway::security::Security;
+use crate::gateway::{Gateway, Listen};
+use crate::harness::checks::Verdict;
+use crate::harness::faults::{Generator, Profile};
+use crate::harness::plan::{ServicePlan, Setup, brokers_of, with_service};
+use crate::harness::processes::{Output, Program, command_for};
+use crate::harness::server::{self, Event, Options, Stopped};
+use crate::harness::simulated::Snapshot;
+use crate::host::Clock;
+use crate::host::foreground::Foreground;
+use crate::host::real::{RealHost, since_1970};
 use clap::Args;
+use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::seed_of;
 use simulator::scenarios::step::Service;
@@ -142,92 +148,126 @@ fn advertised(text: &str) -> Result<(String, Option<u16>), String> {
 
 /// Runs `trial serve`.
 pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
-    let token = arguments.token()?;
+    let listen = arguments.listen()?;
     let (mut setup, ready) = arguments.setup(out)?;
-    let host =
-        arguments.advertise.as_ref().map_or_else(|| arguments.listen.to_string(), |(host, _)| host.clone());
-    let security = arguments.security.apply((&mut setup, &ready), &host, out)?;
-    let mut options = arguments.options(token, &security);
-    let program = match (ready.scenario().service(), arguments.command.is_empty()) {
-        (Some(_), true) => {
+    let security = arguments.security.apply(&mut setup, &ready, &listen.host(), out)?;
+    let service = ServicePlan::of(&ready);
+    let has_command = !arguments.command.is_empty();
+    let program = match service {
+        Some(_) if has_command => Some(Program::new(&arguments.command, setup.seed, Output::Shared)?),
+        Some(_) => {
             return Err(
                 Problem::new("the scenario's `service` step needs a command").help("give it after `--`")
             );
         }
-        (service, _) => service.map(|_| Program::new(&arguments.command, setup.seed, false)).transpose()?,
+        None => None,
     };
-    options.command = program.as_ref().map_or(options.command, Command::Instances);
-    options.chaos = Faults::new(
-        arguments.chaos.unwrap_or(Profile::None),
-        (setup.seed, options.clock),
-        &ready,
-        &setup.era,
-    )?;
-    let repeat = arguments
-        .chaos
-        .filter(|_| options.chaos.is_some())
-        .map(|profile| arguments.line_that_repeats(profile, &setup, &security));
-    let (mut injected, brokers) = (0, brokers_of(&ready));
-    let (mut clusters, mut is_ok, mut failed_before) = (0, true, None);
-    let stopped = serve::serve(setup, &brokers, &options, &mut |event| match event {
-        Event::Ready { bootstrap, control } => {
-            out.text(&format!("bootstrap.servers={bootstrap}\ncontrol={control}\n"));
-            repeat.iter().for_each(|line| out.line(&format!("repeat these faults with: {line}")));
+    let profile = arguments.chaos.unwrap_or(Profile::None);
+    let options = Options {
+        memory: arguments.memory << 20,
+        record: arguments.record.clone(),
+        record_limit: arguments.record_limit << 20,
+        program: program.as_ref(),
+        faults: Generator::new(profile, &setup, &ready, Clock::Real)?,
+        is_cancelled: &|| false,
+    };
+    let repeat = options.faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
+    let mut host =
+        RealHost::new().map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
+    let mut foreground = Foreground::new(host.mailbox())
+        .map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
+    let gateway = Gateway::open(&mut host, &brokers_of(&ready), &listen, &security)?;
+    let mut totals = Totals::default();
+    let stopped = server::serve(gateway, setup, &ready, &options, &mut |event| match event {
+        Event::Ready(addresses) => {
+            out.text(&format!(
+                "bootstrap.servers={}\ncontrol={}\n",
+                addresses.bootstrap(),
+                addresses.control
+            ));
+            if let Some(line) = &repeat {
+                out.line(&format!("repeat these faults with: {line}"));
+            }
+            if has_command && program.is_none() {
+                foreground.start(command_for(&arguments.command, addresses, &security));
+            }
         }
         Event::Warning(warning) => out.error(&format!("warning: {warning}\n")),
-        Event::Caveat(_) => unreachable!("`trial serve` runs in real time"),
         Event::Ended { snapshot, is_reset, faults } => {
-            injected += faults.len();
-            clusters += 1;
+            totals.faults += faults.len();
+            totals.clusters += 1;
             // Without a user's command, no verdict is printed at a reset. A test suite that resets the cluster often
             // may never read the server's output, and a full pipe would block the server.
-            if is_reset && arguments.command.is_empty() {
-                return;
+            if has_command || !is_reset {
+                totals.print_verdict(snapshot, is_reset, out);
             }
-            let verdict = Verdict::of(&snapshot);
-            is_ok &= verdict.is_ok();
-            if is_reset && verdict.is_ok() {
-                return;
-            }
-            if is_reset {
-                failed_before.get_or_insert(clusters);
-                out.line(&format!("before reset {clusters}:"));
-            }
-            verdict.lines().iter().for_each(|line| out.line(line));
-            out.line(&super::run::hash_line(&snapshot.ready, &snapshot.result));
         }
     })?;
-    match (&repeat, injected) {
-        (None, _) => {}
-        (Some(_), 0) => out.error(
-            "warning: `--chaos` injected no fault: the first one begins up to 4.5 s after a start or reset\n",
-        ),
-        (Some(line), 1) => out.line(&format!("1 fault was injected; repeat it with: {line}")),
-        (Some(line), _) => out.line(&format!("{injected} faults were injected; repeat them with: {line}")),
-    }
-    if let Some(reset) = failed_before {
-        out.line(&format!("FAILED: the verdict before reset {reset} is not ok"));
-    }
+    totals.print(repeat.as_deref(), out);
+    // A service without a feed runs until a signal, as a server without a command does.
+    let ends_by_itself = has_command && service.is_none_or(|service| service.is_test() || service.is_fed());
     Ok(match stopped {
-        // A service without a feed runs until a signal, as a server without a command does.
-        Stopped::Signal
-            if !arguments.command.is_empty()
-                && ready.scenario().service().is_none_or(|it| it.is_test() || it.is_fed()) =>
-        {
-            Outcome::Interrupted
-        }
+        Stopped::Interrupted if ends_by_itself => Outcome::Interrupted,
         Stopped::Command(status) if !status.success() => {
             out.line(&format!("the command failed: {status}"));
             Outcome::Differs
         }
-        _ if is_ok => Outcome::AsExpected,
-        _ => Outcome::Differs,
+        _ if totals.has_failed => Outcome::Differs,
+        _ => Outcome::AsExpected,
     })
 }
 
+/// What the clusters of a server have shown so far.
+#[derive(Default)]
+struct Totals {
+    clusters: usize,
+    faults: usize,
+    has_failed: bool,
+    /// The number of the first reset before which the verdict was not ok.
+    failed_before: Option<usize>,
+}
+
+impl Totals {
+    fn print_verdict(&mut self, snapshot: &Snapshot, is_reset: bool, out: &mut Out) {
+        let verdict = Verdict::of(&snapshot.history());
+        self.has_failed |= !verdict.is_ok;
+        if is_reset {
+            if verdict.is_ok {
+                return;
+            }
+            self.failed_before.get_or_insert(self.clusters);
+            out.line(&format!("before reset {}:", self.clusters));
+        }
+        for line in &verdict.summary {
+            out.line(line);
+        }
+        out.line(&super::run::hash_line(&snapshot.ready, &snapshot.result));
+    }
+
+    /// `repeat` is the command line that repeats the random faults, if the server has any.
+    fn print(&self, repeat: Option<&str>, out: &mut Out) {
+        match (repeat, self.faults) {
+            (None, _) => {}
+            (Some(_), 0) => out.error(
+                "warning: `--chaos` injected no fault: the first one begins up to 4.5 s after a start or reset\n",
+            ),
+            (Some(line), 1) => out.line(&format!("1 fault was injected; repeat it with: {line}")),
+            (Some(line), count) => out.line(&format!("{count} faults were injected; repeat them with: {line}")),
+        }
+        if let Some(reset) = self.failed_before {
+            out.line(&format!("FAILED: the verdict before reset {reset} is not ok"));
+        }
+    }
+}
+
+/// Returns a seed that differs from one start of the server to the next, and is short enough to type.
+fn random_seed() -> u64 {
+    1 + (since_1970().as_micros() % 999_999) as u64
+}
+
 impl Serve {
-    /// Returns the token of the control API, after checking that it and the addresses fit together.
-    fn token(&self) -> Result<Option<String>, Problem> {
+    /// Returns where the server listens, after checking that the token and the addresses fit together.
+    fn listen(&self) -> Result<Listen, Problem> {
         let token = self
             .token
             .clone()
@@ -249,23 +289,13 @@ impl Serve {
             return Err(Problem::new(format!("clients cannot connect to the address {listen}"))
                 .help("give the host name under which clients reach this machine with `--advertise`"));
         }
-        Ok(token)
-    }
-
-    fn options<'a>(&'a self, token: Option<String>, security: &'a Security) -> Options<'a> {
-        Options {
-            listen: self.listen,
-            port: self.port.filter(|port| *port != 0),
-            advertise: self.advertise.clone(),
+        Ok(Listen {
+            ip: listen,
+            first_port: self.port.filter(|port| *port != 0),
+            advertised_host: self.advertise.as_ref().map(|(host, _)| host.clone()),
+            advertised_port: self.advertise.as_ref().and_then(|(_, port)| *port),
             token,
-            security,
-            memory: self.memory << 20,
-            record: self.record.clone().map(|path| (path, self.record_limit << 20)),
-            command: if self.command.is_empty() { Command::None } else { Command::Foreground(&self.command) },
-            clock: serve::Clock::Real,
-            chaos: None,
-            is_cancelled: None,
-        }
+        })
     }
 
     /// Returns the command line that starts the same cluster with the same random faults.
@@ -299,12 +329,13 @@ impl Serve {
             brokers: self.brokers,
             set: &self.settings.set,
         };
-        let with_instances = |of_file: Option<Service>| match self.instances {
-            Some(_) => Ok(Some(Service { instances: self.instances, ..of_file.unwrap_or_default() })),
-            None => Ok(of_file),
-        };
-        let (mut setup, ready) = cluster.setup(with_instances, out)?;
-        setup.seed = seed_of(&ready, self.which.seed.or_else(|| self.chaos.map(|_| serve::random_seed())));
+        let mut scenario = cluster.read()?;
+        if self.instances.is_some() {
+            let of_file = scenario.scenario.service().cloned().unwrap_or_default();
+            scenario = with_service(&scenario, Service { instances: self.instances, ..of_file });
+        }
+        let (mut setup, ready) = cluster.setup(scenario, out)?;
+        setup.seed = seed_of(&ready, self.which.seed.or_else(|| self.chaos.map(|_| random_seed())));
         setup.record_id = self.record_id.clone().or(setup.record_id);
         setup.fail_on.extend(self.fail_on.findings());
         Ok((setup, ready))

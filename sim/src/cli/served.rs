@@ -1,22 +1,21 @@
 //! The cluster of `trial serve` and `trial test`: from a file and options to the set-up of a session.
 
 use super::out::Out;
-use crate::serve::security::without_secret_settings;
-use crate::serve::session::{FailOn, Setup};
+use crate::gateway::security::without_secret_settings;
+use crate::harness::plan::Setup;
 use clap::ValueEnum;
 use kafka::era::Era;
-use kafka::ids::BrokerId;
 use kafka::messages::ApiKey;
 use serde_json::json;
+use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::builtin;
 use simulator::scenarios::eras;
 use simulator::scenarios::given::{self, Given};
-use simulator::scenarios::parse::{parse, with_defaults_of_serve};
+use simulator::scenarios::parse::{Parsed, parse, with_defaults_of_serve};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::step::{Kind, Service, Step};
-use simulator::scenarios::text::write::write;
+use simulator::scenarios::step::Service;
 use simulator::scenarios::validate::{ValidScenario, validate_served};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -35,13 +34,8 @@ pub struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// Returns the session for this cluster, without seed, addresses, date and users, and prints its warnings.
-    /// `service` gets the file's `service` step, and returns the one that the session has.
-    pub fn setup(
-        &self,
-        service: impl FnOnce(Option<Service>) -> Result<Option<Service>, Problem>,
-        out: &Out,
-    ) -> Result<(Setup, ValidScenario), Problem> {
+    /// Returns the scenario of the file, or else that of a cluster without topics.
+    pub fn read(&self) -> Result<Parsed, Problem> {
         let asked = self.era.map(eras::read).transpose()?;
         let scenario = match self.file {
             Some(file) => Source::read(&builtin::locate(file))
@@ -49,8 +43,13 @@ impl Cluster<'_> {
             None => default_scenario(self.brokers.unwrap_or(3)),
         };
         let scenario = Source::of(&scenario.name, &without_secret_settings(&scenario.text));
-        let scenario = with_service(with_defaults_of_serve(scenario, asked.as_ref()), service)?;
-        let as_written = validate_served(parse(Arc::clone(&scenario))?, asked.as_ref(), &[])?;
+        parse(with_defaults_of_serve(scenario, asked.as_ref()))
+    }
+
+    /// Returns the session for a scenario, without seed, addresses, date and users, and prints its warnings.
+    pub fn setup(&self, scenario: Parsed, out: &Out) -> Result<(Setup, ValidScenario), Problem> {
+        let asked = self.era.map(eras::read).transpose()?;
+        let as_written = validate_served(scenario.clone(), asked.as_ref(), &[])?;
         let era = asked.unwrap_or_else(|| Era::of(first_era(&as_written).release));
         let lowered = lowered_factors(&as_written, &era, self.set);
         let service = as_written.scenario().service();
@@ -95,33 +94,6 @@ pub fn without_secret((name, value): &Given) -> Given {
         name.clone(),
         if kafka::config::is_secret(name) { kafka::wire::secrets::HIDDEN.to_owned() } else { value.clone() },
     )
-}
-
-pub fn brokers_of(ready: &ValidScenario) -> Vec<BrokerId> {
-    ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect()
-}
-
-/// Returns the scenario with the `service` step that `change` returns. A new step follows the steps that set the
-/// cluster up, and precedes the first fault or wait.
-pub fn with_service(
-    source: Arc<Source>,
-    change: impl FnOnce(Option<Service>) -> Result<Option<Service>, Problem>,
-) -> Result<Arc<Source>, Problem> {
-    let mut scenario = Arc::unwrap_or_clone(parse(Arc::clone(&source))?.scenario);
-    let before = scenario.service().cloned();
-    let Some(service) = change(before.clone())?.filter(|service| Some(service) != before.as_ref()) else {
-        return Ok(source);
-    };
-    let (steps, step) = (&mut scenario.steps, Step::Service(Box::new(service)));
-    match steps.iter().position(|step| matches!(step.bare(), Step::Service(_))) {
-        Some(position) => steps[position] = step,
-        None => {
-            let sets_up = |step: &&Step| !matches!(step.kind(), Kind::Fault | Kind::Time | Kind::Trigger);
-            steps.insert(steps.iter().take_while(sets_up).count(), step);
-        }
-    }
-    let name = format!("{} with the options", source.name.trim_end_matches(" with the options"));
-    Ok(Source::of(&name, &write(&scenario)))
 }
 
 /// Returns a warning if the cluster has too few brokers to create a topic with its default replication factor.

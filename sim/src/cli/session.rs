@@ -4,16 +4,17 @@ use super::Outcome;
 use super::args::{Failing, Format, Replay, Shrink, Why};
 use super::disks::Disks;
 use super::out::Out;
-use crate::serve::session::failure::SessionFailure;
-use crate::serve::session::file::{Ending, Recorded, SessionFile, is_session};
-use crate::serve::session::journal::{Journal, Observer};
-use crate::serve::session::lift::{NotLifted, lift};
-use crate::serve::session::replay::Replayed;
-use crate::serve::session::service::ServiceFailure;
-use crate::serve::session::service::life::Explanation;
-use crate::serve::session::shrink::Part;
-use crate::serve::session::verdict::Verdict;
-use crate::serve::session::{self, Snapshot};
+use crate::harness::checks::Verdict;
+use crate::harness::checks::service::ServiceFailure;
+use crate::harness::explain::Explanation;
+use crate::harness::history::ClusterHistory;
+use crate::harness::simulated::failure::SessionFailure;
+use crate::harness::simulated::file::{Ending, Recorded, SessionFile, is_session};
+use crate::harness::simulated::journal::{Journal, Observer};
+use crate::harness::simulated::lift::{NotLifted, lift};
+use crate::harness::simulated::replay::Replayed;
+use crate::harness::simulated::shrink::Part;
+use crate::harness::simulated::{self, Snapshot};
 use serde_json::json;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, counted, harmless, wrapped};
@@ -87,7 +88,8 @@ impl Session {
         observer: Observer<'_>,
         out: &Out,
     ) -> Result<Replayed, Problem> {
-        let (name, cluster) = (self.path.display(), &self.file.clusters[index]);
+        let name = self.path.display();
+        let cluster = &self.file.clusters[index];
         let replayed =
             cluster.replay(prepare, observer).map_err(|problem| problem.help(format!("in {name}")))?;
         let reason = match cluster.ending {
@@ -104,7 +106,8 @@ impl Session {
 
     /// Describes where a replay differs from the recording, if it does.
     fn difference(&self, replayed: &Replayed) -> Option<String> {
-        let (difference, version) = (replayed.difference.as_ref()?, &self.file.version);
+        let difference = replayed.difference.as_ref()?;
+        let version = &self.file.version;
         Some(match version == env!("CARGO_PKG_VERSION") {
             true => difference.to_string(),
             false => {
@@ -128,13 +131,14 @@ impl Session {
         };
         let last = clusters.len() - 1;
         let is_not_ok = |cluster: &Recorded| {
-            cluster.journal.replay(&|_| ()).is_ok_and(|snapshot| !Verdict::of(&snapshot).is_ok())
+            cluster.journal.replay(&|_| ()).is_ok_and(|snapshot| !Verdict::of(&snapshot.history()).is_ok)
         };
         let first_failing =
             || clusters.iter().position(fails).or_else(|| clusters.iter().position(is_not_ok));
         let index = self.selected.or_else(|| (last > 0).then(first_failing)?).unwrap_or(last);
         if self.selected.is_none() && last > 0 {
-            let (number, count) = (index + 1, clusters.len());
+            let number = index + 1;
+            let count = clusters.len();
             out.error(&format!("note: this is cluster {number} of {count}; `--cluster N` selects another\n"));
         }
         let replayed = self.replay_cluster(index, prepare, observer, out)?;
@@ -153,12 +157,12 @@ impl Session {
         failing: &Failing,
         observer: Observer<'_>,
         out: &Out,
-    ) -> Result<(&Journal, RunResult, SessionFailure), Problem> {
+    ) -> Result<(&Journal, Snapshot, SessionFailure), Problem> {
         let asked = failing.property.as_deref().map(SessionFailure::named).transpose()?;
-        let (cluster, Snapshot { result, .. }) =
-            self.replay_one(asked, &record_every_event, observer, out)?;
-        let failure = SessionFailure::of(&result, asked).map_err(|problem| problem.help(failing.place()))?;
-        Ok((&cluster.journal, result, failure))
+        let (cluster, snapshot) = self.replay_one(asked, &record_every_event, observer, out)?;
+        let failure =
+            SessionFailure::of(&snapshot.result, asked).map_err(|problem| problem.help(failing.place()))?;
+        Ok((&cluster.journal, snapshot, failure))
     }
 
     /// Runs `trial replay`.
@@ -175,10 +179,10 @@ impl Session {
             let prepare: fn(&mut World) =
                 if arguments.zoom == Zoom::Story { |_| () } else { record_every_event };
             let replayed = self.replay_cluster(index, &prepare, &mut |_, _| (), out)?;
-            let Snapshot { ready, result } = &replayed.snapshot;
+            let Snapshot { ready, result, .. } = &replayed.snapshot;
             disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
-            let verdict = Verdict::of(&replayed.snapshot);
-            if !verdict.is_ok() || replayed.difference.is_some() {
+            let verdict = Verdict::of(&replayed.snapshot.history());
+            if !verdict.is_ok || replayed.difference.is_some() {
                 outcome = Outcome::Differs;
             }
             let (ending, recorded_hash) = match self.file.clusters[index].ending {
@@ -201,7 +205,7 @@ impl Session {
             let story = report::story_until(ready, result, arguments.zoom, out.color());
             super::replay::print_story(&story, arguments, out);
             out.line("");
-            verdict.lines().iter().for_each(|line| out.line(line));
+            verdict.summary.iter().for_each(|line| out.line(line));
             out.line(&super::run::hash_line(ready, result));
             out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
                 Some(_) => "the replay has the recorded hash".to_owned(),
@@ -215,19 +219,20 @@ impl Session {
     fn service_failure(
         &self,
         failing: &Failing,
-    ) -> Result<Option<(&Journal, Snapshot, ServiceFailure)>, Problem> {
+    ) -> Result<Option<(&Journal, ClusterHistory, ServiceFailure)>, Problem> {
         let clusters = self.file.clusters.iter().enumerate();
         for (_, Recorded { journal, .. }) in
             clusters.filter(|(index, _)| self.selected.is_none_or(|it| it == *index))
         {
-            if failing.property.is_some() || journal.setup.validate()?.scenario().service().is_none() {
+            if failing.property.is_some() || journal.setup.scenario.scenario.service().is_none() {
                 break;
             }
-            let snapshot = journal.replay(&|_| ())?;
+            let mut history = journal.replay(&|_| ())?.history();
             if let Some(failure) =
-                Verdict::of(&snapshot).service().and_then(|it| it.failures.first().cloned())
+                Verdict::of(&history).service.and_then(|service| service.failures.into_iter().next())
             {
-                return Ok(Some((journal, snapshot, failure)));
+                history.recording = Some(Box::new(journal.clone()));
+                return Ok(Some((journal, history, failure)));
             }
         }
         Ok(None)
@@ -235,8 +240,10 @@ impl Session {
 
     /// Runs `trial why`.
     pub fn why(&self, arguments: &Why, out: &mut Out) -> Result<Outcome, Problem> {
-        if let Some((journal, snapshot, failure)) = self.service_failure(&arguments.failing)? {
-            let explanation = Explanation::of(&failure, journal, &snapshot.result.world)?;
+        if let Some((journal, history, failure)) = self.service_failure(&arguments.failing)? {
+            let explanation = Explanation::of_service(&failure, &history).ok_or_else(|| {
+                Problem::new(format!("{} does not say where records have their id", self.path.display()))
+            })?;
             match arguments.format {
                 Format::Json => {
                     let data = json!({
@@ -252,10 +259,11 @@ impl Session {
             }
             return Ok(Outcome::AsExpected);
         }
-        let mut history = session::why::History::default();
-        let (journal, result, failure) =
-            self.failing(&arguments.failing, &mut |world, observed| history.observe(world, observed), out)?;
-        let events = history.led_to(journal, &result, &failure)?;
+        let mut causes = simulated::why::Causes::default();
+        let (journal, snapshot, failure) =
+            self.failing(&arguments.failing, &mut |world, observed| causes.observe(world, observed), out)?;
+        let events = causes.led_to(journal, &snapshot, &failure);
+        let result = &snapshot.result;
         let lifted = match lifted(&[journal], &failure) {
             Ok((case, failure)) => Ok(super::why::analyse(case, Some(failure), arguments)?),
             Err(reason) => Err(reason),
@@ -296,17 +304,20 @@ impl Session {
                 Problem::new("a recording cannot show whether your program would fail with fewer faults");
             return Err(problem.help("`trial test` shrinks a failure by running the program again"));
         }
-        let (journal, result, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
+        let (journal, snapshot, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
         let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
         let path = PathBuf::from(format!("{stem}-shrunk.session"));
-        let mut writer = session::record::Writer::create(&path, u64::MAX)?;
-        let (watch, mut replays, mut is_cut_short) = (Watch::start(), 0, false);
-        let smaller = session::shrink::shrink(journal, &failure, &mut || {
+        let mut writer = simulated::record::Writer::create(&path, u64::MAX)?;
+        let watch = Watch::start();
+        let mut replays = 0;
+        let mut is_cut_short = false;
+        let smaller = simulated::shrink::shrink(journal, &failure, &mut || {
             replays += 1;
             is_cut_short |= replays > arguments.tries || watch.elapsed() >= arguments.budget;
             !is_cut_short
         });
-        let (after, before) = (size(&smaller, &smaller.write(&mut writer)?.result), size(journal, &result));
+        let after = size(&smaller, &writer.append(&smaller)?.result);
+        let before = size(journal, &snapshot.result);
         // Standard output is reserved for the scenario.
         let say = |text: &str| wrapped(text, PAGE).iter().for_each(|line| out.error(&format!("{line}\n")));
         say(&format!("{failure}: the session is shrunk to {after} from {before}"));

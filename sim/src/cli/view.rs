@@ -140,7 +140,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     ];
     let text = if let Some(session) = Session::open(what, *cluster, &others)? {
         let snapshot = session.to_view(out)?;
-        format.write(&crate::serve::session::story::view_model(&snapshot), None)
+        format.write(&crate::harness::simulated::story::view_model(&snapshot), None)
     } else if line::is_line(what) {
         if !is_plain {
             return Err(Problem::new(

@@ -1,6 +1,8 @@
 //! Runs the calling test as the command of `trial test`.
 
 use super::seeds;
+use crate::cli::test::{Test, in_rust_test};
+use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 
 /// The variables that select seeds. The test's own process must not see them, or it would differ between the run that
@@ -36,17 +38,32 @@ pub fn test(options: &[&str], body: impl FnOnce(&str)) {
         .name()
         .filter(|name| *name != "main")
         .expect("`trial::test` is called by a `#[test]` function");
-    let binary = std::env::current_exe().expect("the test binary has a path");
-    let found = binary.with_file_name("trial-found");
-    let unset = SEED_VARIABLES.into_iter().flat_map(|variable| ["-u", variable]);
-    let own = ["--exact", name, "--include-ignored", "--nocapture"].map(OsString::from);
-    let command = ["env"].into_iter().chain(unset).map(OsString::from).chain([binary.into()]).chain(own);
-    let embedded = crate::cli::test::Embedded { name, options, command: command.collect(), found };
-    match seeds::asked().and_then(|seeds| embedded.run(seeds)) {
-        Ok((output, None)) => print!("{output}"),
-        Ok((output, Some(seed))) => {
-            panic!("\n{output}repeat it with: MADSIM_TEST_SEED={seed} cargo test {name} -- --exact\n")
-        }
-        Err(problem) => panic!("{problem}"),
+    let (results, output) =
+        match arguments(options, name).and_then(|arguments| in_rust_test(&arguments, name)) {
+            Ok(ran) => ran,
+            Err(problem) => panic!("{problem}"),
+        };
+    if let Some(failed) = results.failed().next() {
+        panic!("\n{output}repeat it with: MADSIM_TEST_SEED={} cargo test {name} -- --exact\n", failed.seed);
     }
+    print!("{output}");
+}
+
+/// Returns the arguments of `trial test` whose command runs the test `name` of this binary.
+fn arguments(options: &[&str], name: &str) -> Result<Test, Problem> {
+    let binary = std::env::current_exe().expect("the test binary has a path");
+    let mut arguments = Test::parse(options, binary.with_file_name("trial-found"))?;
+    if let Some(seeds) = seeds::asked()? {
+        let (first, last) = seeds.into_inner();
+        // A range cannot include the largest seed, so a single one is given by itself.
+        arguments.which.seed = (first == last).then_some(first);
+        arguments.seeds = Some(first..last.saturating_add(1));
+    }
+    arguments.command = vec!["env".into()];
+    for variable in SEED_VARIABLES {
+        arguments.command.extend(["-u", variable].map(OsString::from));
+    }
+    arguments.command.push(binary.into());
+    arguments.command.extend(["--exact", name, "--include-ignored", "--nocapture"].map(OsString::from));
+    Ok(arguments)
 }

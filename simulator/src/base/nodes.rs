@@ -169,7 +169,7 @@ pub struct NodeSlot {
 pub const ALL_CLIENTS: &str = "clients";
 
 /// The beginning of the name of a real client's node. Its `client.id` follows.
-pub(crate) const CLIENT_PREFIX: &str = "client:";
+pub const CLIENT_PREFIX: &str = "client:";
 
 /// The names of the two producers that feed the user's service. The second is also its `transactional.id`.
 pub(crate) const FEEDER: &str = "trial-feed";
@@ -181,7 +181,7 @@ pub fn is_feeder(name: &str) -> bool {
 }
 
 /// The beginning of the name of a node that shows the status of an instance of the user's service.
-pub(crate) const INSTANCE_PREFIX: &str = "instance:";
+pub const INSTANCE_PREFIX: &str = "instance:";
 
 /// Returns the name of a real client's node. The name is printed, so it has at most 100 characters of the `client.id`,
 /// with `_` for each unusual one.

@@ -1,8 +1,8 @@
-//! The instances of the user's service, as a process supervisor sees them.
+//! The instances of the user's service, as the cluster sees them: their state, connections and identities.
 //!
-//! The processes run outside the simulation. This module decides when each is started and which signals it receives,
-//! and gives these [`Order`]s to the server. The server reports only when a process exits. Each instance also has a
-//! node, which has no connections and only shows the instance's status.
+//! The processes run outside the simulation. A step takes effect here at once, so that the next step sees it, and
+//! leaves a [`Change`] for the harness. The harness signals the process, decides what follows, and reports that with
+//! [`World::on_instance`]. Each instance also has a node, which has no connections and only shows its status.
 
 use super::World;
 use super::faults::Code;
@@ -23,10 +23,7 @@ use std::fmt;
 pub const MOST_INSTANCES: u16 = 64;
 
 /// The time after which an instance that has ended is started again, unless its fault says otherwise.
-pub(crate) const RESTART_DELAY: Micros = Micros(1_000_000);
-
-/// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.
-const GRACE: Micros = Micros(10_000_000);
+pub const RESTART_DELAY: Micros = Micros(1_000_000);
 
 /// The number of an instance, counted from 1.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize, Serialize)]
@@ -61,44 +58,9 @@ impl fmt::Display for Exit {
     }
 }
 
-/// Why the server waits for the service no longer.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Ending {
-    /// The service has nothing left to do, or the test has exited.
-    Done,
-    NeverConnected,
-    KeptCrashing {
-        instance: InstanceId,
-        crashes: u32,
-    },
-    /// The time to catch up is over. `is_progressing` says whether the output or the offsets were still changing.
-    OutOfTime {
-        is_progressing: bool,
-    },
-    /// A test in virtual time has not ended. `is_stuck` says whether all its threads wait without a timeout.
-    Endless {
-        is_stuck: bool,
-    },
-}
-
-/// What the server must do with an instance and all its child processes.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Order {
-    Start,
-    /// SIGKILL. The server reports no exit.
-    Kill,
-    /// SIGTERM.
-    Terminate,
-    /// SIGSTOP.
-    Pause,
-    /// SIGCONT.
-    Resume,
-}
-
 /// A fault for an instance.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum InstanceFault {
+pub enum InstanceFault {
     Kill {
         down_for: Micros,
     },
@@ -116,29 +78,21 @@ pub(crate) enum InstanceFault {
     },
 }
 
-/// How instances are supervised.
-#[derive(Copy, Clone, Default, Debug)]
-pub(crate) struct Supervision {
-    /// Whether an instance that exits is started again. Otherwise the command is a test that ends by itself.
-    pub restarts: bool,
-    /// Whether the sessions and transactions of an instance time out as soon as it has ended.
-    pub expires_on_exit: bool,
+/// What a step has done to an instance.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Change {
+    /// The `service` step has started it.
+    Started,
+    Fault(InstanceFault),
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
     Running,
-    Paused {
-        until: Time,
-    },
-    /// The instance has received SIGTERM. After its exit it is down for `down_for`, or else for good.
-    Stopping {
-        kill_at: Time,
-        down_for: Option<Micros>,
-    },
-    Down {
-        until: Time,
-    },
+    Paused,
+    /// The instance has received SIGTERM.
+    Stopping,
+    Down,
     /// The instance is not started again, unless a step adds one.
     Retired,
 }
@@ -147,51 +101,31 @@ enum State {
 struct Instance {
     node: NodeId,
     state: State,
-    /// When an added instance is stopped for good.
-    retires_at: Time,
     /// Whether the current process has sent a request.
     has_connected: bool,
-}
-
-impl Instance {
-    /// Returns when the supervisor next acts on this instance.
-    fn due(&self) -> Time {
-        match self.state {
-            State::Running => self.retires_at,
-            State::Paused { until } | State::Down { until } | State::Stopping { kill_at: until, .. } => until,
-            State::Retired => Time::NEVER,
-        }
-    }
 }
 
 /// The instances of a run. Most runs have none.
 #[derive(Clone, Default, Debug)]
 pub struct Instances {
     all: BTreeMap<InstanceId, Instance>,
-    supervision: Supervision,
+    /// Whether the sessions and transactions of an instance time out as soon as it has ended.
+    pub(crate) expire_on_exit: bool,
     connections: BTreeMap<ConnectionId, InstanceId>,
     /// The instance that has last used each member id and transactional id.
     owners: BTreeMap<Identity, InstanceId>,
     /// The faults that have found their request during the current event, and are applied after it.
     aimed: VecDeque<(InstanceId, InstanceFault, Moment)>,
-    orders: VecDeque<(InstanceId, Order)>,
+    changes: VecDeque<(InstanceId, Change)>,
     /// The latest request of a running instance to fetch each partition, with its offset.
     fetched: BTreeMap<TopicPartition, (InstanceId, Offset)>,
     /// When an instance first sent a request.
     pub first_request: Option<Time>,
-    /// The time by which all faults of instances so far will have ended.
-    pub faults_end: Time,
-    pub ending: Option<Ending>,
 }
 
 impl Instances {
     pub fn is_empty(&self) -> bool {
         self.all.is_empty()
-    }
-
-    /// Returns whether instances are started again, and so can be the target of faults.
-    pub fn are_of_service(&self) -> bool {
-        self.supervision.restarts
     }
 
     pub fn of_connection(&self, connection: ConnectionId) -> Option<InstanceId> {
@@ -222,16 +156,6 @@ impl Instances {
     pub fn next_free(&self) -> Option<InstanceId> {
         let is_free = |id: &InstanceId| self.all.get(id).is_none_or(|one| one.state == State::Retired);
         (1..=MOST_INSTANCES).map(InstanceId).find(is_free)
-    }
-
-    /// Returns when [`World::supervise_instances`] next has something to do.
-    pub fn due(&self) -> Time {
-        self.all.values().map(Instance::due).min().unwrap_or(Time::NEVER)
-    }
-
-    /// Takes the oldest order that the server has not received yet.
-    pub fn next_order(&mut self) -> Option<(InstanceId, Order)> {
-        self.orders.pop_front()
     }
 
     pub fn on_connected(&mut self, connection: ConnectionId, instance: InstanceId) {
@@ -274,41 +198,40 @@ impl Instances {
 
 impl World {
     /// Starts the first `count` instances.
-    pub(crate) fn start_instances(&mut self, count: u16, supervision: Supervision) {
+    pub(crate) fn start_instances(&mut self, count: u16) {
         assert!(self.instances.is_empty(), "a run has one service");
-        self.instances.supervision = supervision;
-        (1..=count)
-            .for_each(|number| self.add_instance(InstanceId(number), Time::NEVER, What::Started, None));
+        for id in (1..=count).map(InstanceId) {
+            self.add_instance(id, What::Started);
+            self.instances.changes.push_back((id, Change::Started));
+        }
     }
 
     /// Applies a fault to a running instance. [`InstanceFault::Add`] ignores `id`.
-    pub(crate) fn hit_instance(&mut self, id: InstanceId, fault: InstanceFault, moment: Option<Moment>) {
-        let now = self.nodes.now;
-        let lasts = match fault {
-            InstanceFault::Kill { down_for } => {
-                self.instances.orders.push_back((id, Order::Kill));
-                self.end_instance(id, Some(down_for), What::Killed, moment);
-                down_for
-            }
-            InstanceFault::Stop { down_for } => {
-                self.terminate_instance(id, Some(down_for), moment);
-                down_for
-            }
-            InstanceFault::Pause { span, expires } => {
-                self.instances.orders.push_back((id, Order::Pause));
-                self.set_instance_state(id, State::Paused { until: now + span }, What::Paused, moment);
+    pub(crate) fn hit_instance(&mut self, mut id: InstanceId, fault: InstanceFault, moment: Option<Moment>) {
+        match fault {
+            InstanceFault::Kill { .. } => self.on_instance(id, What::Killed, moment),
+            InstanceFault::Stop { .. } => self.on_instance(id, What::Terminated, moment),
+            InstanceFault::Pause { expires, .. } => {
+                self.on_instance(id, What::Paused, moment);
                 if expires {
                     self.expire_clients_of(id);
                 }
-                span
             }
-            InstanceFault::Add { lifetime } => {
-                let Some(id) = self.instances.next_free() else { return };
-                self.add_instance(id, lifetime.map_or(Time::NEVER, |span| now + span), What::Added, None);
-                lifetime.unwrap_or(Micros::ZERO)
+            InstanceFault::Add { .. } => {
+                let Some(free) = self.instances.next_free() else { return };
+                id = free;
+                self.add_instance(id, What::Added);
             }
-        };
-        self.instances.faults_end = self.instances.faults_end.max(now + lasts);
+        }
+        self.instances.changes.push_back((id, Change::Fault(fault)));
+    }
+
+    /// Applies the faults that have found their request, and takes the oldest change that the harness has not seen.
+    pub fn next_instance_change(&mut self) -> Option<(InstanceId, Change)> {
+        while let Some((id, fault, moment)) = self.instances.aimed.pop_front() {
+            self.hit_instance(id, fault, Some(moment));
+        }
+        self.instances.changes.pop_front()
     }
 
     /// Adds a line about an instance to the story. It does not change the run.
@@ -322,70 +245,25 @@ impl World {
         );
     }
 
-    /// Handles the exit of an instance's process that was not killed.
-    pub fn on_instance_exit(&mut self, id: InstanceId, exit: Exit) {
-        let (down_for, what) = match self.instances.all.get(&id).map(|one| one.state) {
-            Some(State::Stopping { down_for, .. }) => (down_for, What::Stopped(exit)),
-            Some(State::Running | State::Paused { .. }) => {
-                (self.instances.are_of_service().then_some(RESTART_DELAY), What::Exited(exit))
-            }
-            // `trial shrink` has removed the step that added the instance, or has changed when it runs.
-            Some(State::Down { .. } | State::Retired) | None => return,
-        };
-        self.end_instance(id, down_for, what, None);
+    /// Notes that an instance which has ended is not started again, so that a step can add one with its number.
+    pub fn retire_instance(&mut self, id: InstanceId) {
+        let instance = self.instances.get(id);
+        assert_eq!(instance.state, State::Down, "{id} has ended");
+        instance.state = State::Retired;
     }
 
-    /// Applies the faults that have found their request, and starts, resumes or kills the instances that are due.
-    pub fn supervise_instances(&mut self) {
-        while let Some((id, fault, moment)) = self.instances.aimed.pop_front() {
-            self.hit_instance(id, fault, Some(moment));
+    fn add_instance(&mut self, id: InstanceId, what: What) {
+        if !self.instances.all.contains_key(&id) {
+            let node = self.add_idle_node(&format!("{INSTANCE_PREFIX}{}", id.0));
+            self.instances.all.insert(id, Instance { node, state: State::Retired, has_connected: false });
         }
-        let now = self.nodes.now;
-        while let Some((&id, one)) = self.instances.all.iter().find(|(_, one)| one.due() <= now) {
-            match one.state {
-                State::Running => self.terminate_instance(id, None, None),
-                State::Paused { .. } => {
-                    self.instances.orders.push_back((id, Order::Resume));
-                    self.set_instance_state(id, State::Running, What::Resumed, None);
-                }
-                State::Stopping { down_for, .. } => {
-                    self.instances.orders.push_back((id, Order::Kill));
-                    self.end_instance(id, down_for, What::KilledAfterGrace, None);
-                }
-                State::Down { .. } => {
-                    self.instances.orders.push_back((id, Order::Start));
-                    self.set_instance_state(id, State::Running, What::Started, None);
-                }
-                State::Retired => unreachable!("a retired instance is never due"),
-            }
-        }
+        self.on_instance(id, what, None);
     }
 
-    fn add_instance(&mut self, id: InstanceId, retires_at: Time, what: What, moment: Option<Moment>) {
-        let known = self.instances.all.get(&id).map(|one| one.node);
-        let node = known.unwrap_or_else(|| self.add_idle_node(&format!("{INSTANCE_PREFIX}{}", id.0)));
-        self.instances
-            .all
-            .insert(id, Instance { node, state: State::Retired, retires_at, has_connected: false });
-        self.instances.orders.push_back((id, Order::Start));
-        self.set_instance_state(id, State::Running, what, moment);
-    }
-
-    fn terminate_instance(&mut self, id: InstanceId, down_for: Option<Micros>, moment: Option<Moment>) {
-        self.instances.orders.push_back((id, Order::Terminate));
-        let state = State::Stopping { kill_at: self.nodes.now + GRACE, down_for };
-        self.set_instance_state(id, state, What::Terminated, moment);
-    }
-
-    fn end_instance(&mut self, id: InstanceId, down_for: Option<Micros>, what: What, moment: Option<Moment>) {
-        let until = down_for.map(|span| self.nodes.now + span);
-        let one = self.instances.get(id);
-        one.has_connected = false;
-        let state = until
-            .filter(|until| *until < one.retires_at)
-            .map_or(State::Retired, |until| State::Down { until });
-        self.set_instance_state(id, state, what, moment);
-        if self.instances.supervision.expires_on_exit {
+    /// Forgets what belonged to the process of an instance that has ended.
+    fn forget_process(&mut self, id: InstanceId) {
+        self.instances.get(id).has_connected = false;
+        if self.instances.expire_on_exit {
             self.expire_clients_of(id);
         }
         self.instances.owners.retain(|_, owner| *owner != id);
@@ -402,25 +280,31 @@ impl World {
         }
     }
 
-    /// Changes the state of an instance and the status of its node, as one event.
-    fn set_instance_state(&mut self, id: InstanceId, state: State, what: What, moment: Option<Moment>) {
-        let one = self.instances.get(id);
-        let node = one.node;
-        let change = match (std::mem::replace(&mut one.state, state), state) {
-            (State::Down { .. } | State::Retired, State::Running) => Some((Code::Restart, Status::Up)),
-            (State::Paused { .. }, State::Running) => Some((Code::Resume, Status::Up)),
-            (State::Running, State::Paused { .. }) => Some((Code::Pause, Status::Paused)),
-            (State::Running, State::Stopping { .. }) => None,
-            (
-                State::Running | State::Paused { .. } | State::Stopping { .. },
-                State::Down { .. } | State::Retired,
-            ) => Some((Code::EndInstance, Status::Down)),
-            (from, to) => panic!("{id} cannot go from {from:?} to {to:?}"),
+    /// Records what has happened to the process of an instance, and changes the status of its node as one event.
+    pub fn on_instance(&mut self, id: InstanceId, what: What, moment: Option<Moment>) {
+        let instance = self.instances.get(id);
+        let node = instance.node;
+        let (state, change) = match (instance.state, &what) {
+            (State::Down | State::Retired, What::Started | What::Added) => {
+                (State::Running, Some((Code::Restart, Status::Up)))
+            }
+            (State::Paused, What::Resumed) => (State::Running, Some((Code::Resume, Status::Up))),
+            (State::Running, What::Paused) => (State::Paused, Some((Code::Pause, Status::Paused))),
+            (State::Running, What::Terminated) => (State::Stopping, None),
+            (State::Running | State::Paused | State::Stopping, what) if what.is_ending() => {
+                (State::Down, Some((Code::EndInstance, Status::Down)))
+            }
+            (state, what) => panic!("{id} is {state:?}, and cannot be {what:?}"),
         };
+        instance.state = state;
         self.add_incident((Some(id), ""), what, moment);
-        let Some((code, status)) = change else { return };
-        let event = self.fault(code, node, &[]);
-        self.nodes.slots[usize::from(node.0)].status = status;
-        self.finish(event);
+        if let Some((code, status)) = change {
+            let event = self.fault(code, node, &[]);
+            self.nodes.slots[usize::from(node.0)].status = status;
+            self.finish(event);
+        }
+        if state == State::Down {
+            self.forget_process(id);
+        }
     }
 }

@@ -5,12 +5,13 @@ use crate::cli::fail_on::FailOnOption;
 use crate::cli::options::{self, Settings, Which, Workers};
 use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
-use crate::serve::Clock;
-use crate::serve::chaos::Profile;
-use crate::serve::session::RecordId;
-use clap::Args;
+use crate::harness::faults::Profile;
+use crate::host::Clock;
+use clap::parser::ValueSource;
+use clap::{Args, FromArgMatches};
 use kafka::ids::Topic;
 use serde_json::Value;
+use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Service;
@@ -157,6 +158,19 @@ fn samples(text: &str) -> Vec<String> {
 }
 
 impl Test {
+    /// Parses the options of `trial::test`. `found` is the default of `--found`.
+    pub(crate) fn parse(options: &[&str], found: PathBuf) -> Result<Test, Problem> {
+        let parser = Test::augment_args(clap::Command::new("trial::test").no_binary_name(true));
+        let invalid =
+            |error: clap::Error| Problem::new(error.to_string().trim_start_matches("error: ").to_owned());
+        let matches = parser.try_get_matches_from(options).map_err(invalid)?;
+        let mut arguments = Test::from_arg_matches(&matches).map_err(invalid)?;
+        if matches.value_source("found") == Some(ValueSource::DefaultValue) {
+            arguments.found = found;
+        }
+        Ok(arguments)
+    }
+
     /// Returns the `service` step of the file with the options applied. An option replaces the key of the same name.
     pub fn service(&self, of_file: Option<Service>) -> Result<Service, Problem> {
         let file = of_file.unwrap_or_default();
@@ -204,10 +218,11 @@ impl Test {
         let Some(path) = &self.samples else { return Ok(Vec::from_iter(self.value.clone())) };
         let source = Source::read_as(path, "sample", LARGEST_SAMPLES)?;
         let values = samples(&source.text);
-        match values.is_empty() {
-            true => Err(Problem::new(format!("{} has no sample", path.display()))
-                .help("write one value on each line")),
-            false => Ok(values),
+        if values.is_empty() {
+            Err(Problem::new(format!("{} has no sample", path.display()))
+                .help("write one value on each line"))
+        } else {
+            Ok(values)
         }
     }
 }

@@ -36,7 +36,8 @@ fn xml(name: &str, cases: &[Case], skipped: u64) -> std::io::Result<Vec<u8>> {
     ];
     let write_cases = |writer: &mut Writer<Vec<u8>>| {
         for case in cases {
-            let (title, time) = (format!("seed {}", case.seed), seconds(case.took));
+            let title = format!("seed {}", case.seed);
+            let time = seconds(case.took);
             let text = allowed(&[std::slice::from_ref(&case.headline), &case.lines].concat().join("\n"));
             let element = writer.create_element("testcase").with_attributes([
                 ("name", &*title),
@@ -44,11 +45,10 @@ fn xml(name: &str, cases: &[Case], skipped: u64) -> std::io::Result<Vec<u8>> {
                 ("time", &time),
             ]);
             element.write_inner_content(|writer| {
-                let element = match case.is_ok {
-                    true => writer.create_element("system-out"),
-                    false => writer
-                        .create_element("failure")
-                        .with_attribute(("message", &*allowed(&case.headline))),
+                let element = if case.is_ok {
+                    writer.create_element("system-out")
+                } else {
+                    writer.create_element("failure").with_attribute(("message", &*allowed(&case.headline)))
                 };
                 element.write_text_content(BytesText::new(&text)).map(drop)
             })?;

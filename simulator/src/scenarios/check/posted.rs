@@ -5,18 +5,38 @@ use crate::base::control_plane::ControlPlane;
 use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::Names;
-use crate::scenarios::parse::{not_json, parse};
+use crate::scenarios::parse::{Parsed, not_json, parse};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Source};
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Table;
 use kafka::collections::Collect;
 use kafka::era::Era;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
 const BEFORE: &str =
     r#"{"format": 2, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
+
+/// A list of steps for a running cluster.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Steps {
+    /// JSON text from a user or a recording, which may be invalid.
+    Written(String),
+    /// Steps that Trial has generated.
+    Built(Vec<Step>),
+}
+
+impl Steps {
+    /// Returns the list as a recording stores it.
+    pub fn text(&self) -> Cow<'_, str> {
+        match self {
+            Steps::Written(json) => json.into(),
+            Steps::Built(steps) => serde_json::to_string(steps).expect("steps serialize to JSON").into(),
+        }
+    }
+}
 
 /// A validated list of steps.
 pub(in crate::scenarios) struct Posted {
@@ -25,35 +45,51 @@ pub(in crate::scenarios) struct Posted {
     pub unused: BTreeSet<String>,
 }
 
-/// Reads the list of steps in `json`, for the running cluster of `scenario`. `names` has the names that earlier steps
+/// Validates a list of steps for the running cluster of `scenario`. `names` has the names that earlier steps
 /// have defined. The topics are those in the cluster's `metadata` now. A step that follows a wait may name others,
 /// which [`missing_topic`] checks when the step is due.
 pub(in crate::scenarios) fn read(
-    json: &str,
-    (scenario, era): (&Scenario, &Era),
+    steps: &Steps,
+    scenario: &Scenario,
+    era: &Era,
     names: &mut Names,
     metadata: &dyn ControlPlane,
 ) -> Result<Posted, Problem> {
-    let json = json.trim_start_matches('\u{feff}');
-    let source = Source::of("steps", json);
-    serde_json::from_str::<serde::de::IgnoredAny>(json).map_err(|error| not_json(&source, &error))?;
+    let mut validate = |steps: &[Step]| -> Result<Posted, Found> {
+        let mut scenario = Scenario { steps: steps.to_vec(), ..scenario.clone() };
+        scenario.cluster.topics = topics(metadata);
+        let all = scenario.cluster.topics.0.iter();
+        names.topics = all.map(|(topic, spec)| (topic.clone(), spec.partition_count())).collect_map();
+        names.deleted = BTreeSet::new();
+        let unused = check(&mut scenario, era, names.clone())?;
+        Ok(Posted { steps: scenario.steps, unused })
+    };
+    match steps {
+        Steps::Built(steps) => validate(steps).map_err(|(_, problem)| problem),
+        Steps::Written(json) => {
+            let json = json.trim_start_matches('\u{feff}');
+            let Parsed { scenario, source, positions } = parse_list(json)?;
+            validate(&scenario.steps)
+                .map_err(|(path, problem)| in_list(problem.at(&source, positions.find(&path)), json))
+        }
+    }
+}
+
+/// Parses a list of steps as the steps of a scenario file that begins with [`BEFORE`].
+fn parse_list(json: &str) -> Result<Parsed, Problem> {
+    serde_json::from_str::<serde::de::IgnoredAny>(json)
+        .map_err(|error| not_json(&Source::of("steps", json), &error))?;
     if !json.trim_start().starts_with('[') {
         return Err(Problem::new("expected a list of steps").help(r#"for example: [{"kill": "broker-1"}]"#));
     }
-    let in_list = |problem: Problem| {
-        let bytes = problem.place.as_ref().map_or(0..0, |place| place.bytes.clone());
-        let [start, end] = [bytes.start, bytes.end].map(|at| at.saturating_sub(BEFORE.len()).min(json.len()));
-        Problem { more: Box::default(), ..problem }.at(&source, start..end)
-    };
-    let parsed = parse(Source::of("steps", &format!("{BEFORE}{json}}}"))).map_err(in_list)?;
-    let mut scenario = Scenario { steps: parsed.scenario.steps.clone(), ..scenario.clone() };
-    scenario.cluster.topics = topics(metadata);
-    let counts =
-        scenario.cluster.topics.0.iter().map(|(topic, spec)| (topic.clone(), spec.partition_count()));
-    (names.topics, names.deleted) = (counts.collect_map(), BTreeSet::new());
-    let unused = check(&mut scenario, era, names.clone())
-        .map_err(|(path, problem)| in_list(problem.at(&parsed.source, parsed.positions.find(&path))))?;
-    Ok(Posted { steps: scenario.steps, unused })
+    parse(Source::of("steps", &format!("{BEFORE}{json}}}"))).map_err(|problem| in_list(problem, json))
+}
+
+/// Moves the position of a problem from the file of [`parse_list`] to the list `json` itself.
+fn in_list(problem: Problem, json: &str) -> Problem {
+    let bytes = problem.place.as_ref().map_or(0..0, |place| place.bytes.clone());
+    let [start, end] = [bytes.start, bytes.end].map(|at| at.saturating_sub(BEFORE.len()).min(json.len()));
+    Problem { more: Box::default(), ..problem }.at(&Source::of("steps", json), start..end)
 }
 
 fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSet<String>, Found> {

@@ -18,7 +18,7 @@ const KEYS: u64 = 10;
 /// How often the transactional producer is checked while it has work.
 const CHECK_INTERVAL: Micros = Micros(50_000);
 
-pub(in crate::scenarios) struct Feed {
+pub struct Feed {
     service: Service,
     record_id: RecordId,
     /// Each topic, with the beginning of its records' ids.

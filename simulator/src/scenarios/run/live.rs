@@ -1,5 +1,5 @@
-//! Runs a cluster for `trial serve`. Such a run has no last step. A [`Driver`] handles its events, and brings further
-//! lists of steps.
+//! Runs a cluster for real clients. Such a run has no last step and no loop: the owner of a [`LiveRun`] handles its
+//! events, and posts further lists of steps.
 //!
 //! The scenario's own steps are the first list. Lists run side by side: while one waits for a time, a condition or
 //! the stages of a step, the others continue.
@@ -20,11 +20,15 @@ use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
 use kafka::collections::Collect;
-use kafka::era::Era;
-use kafka::ids::NodeId;
+use kafka::ids::{ConnectionId, NodeId};
+use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
-/// The first segment of the JSON path of a step that the [`Driver`] has supplied. The next segments are the id of the
+pub use posted::Steps;
+
+/// The first segment of the JSON path of a step that was posted to the run. The next segments are the id of the
 /// step's list, the start of that list's text, and the step's index.
 const POSTED: &str = "posted";
 
@@ -35,37 +39,34 @@ const QUOTED: usize = 160;
 /// the step's direct effects.
 pub const TIME_FOR_MESSAGES: Micros = Micros(1000);
 
-/// Handles the events of a live run, and connects it to the world outside.
-pub trait Driver {
-    /// Handles the next event at or before `until`.
-    fn step(&mut self, world: &mut World, until: Time) -> Stepped;
-    /// Lets the driver read the state of the run. Called after [`Driver::step`] has returned [`Stepped::Inspect`].
-    fn inspect(&mut self, run: &Inspection<'_, '_>);
-    /// Returns whether [`Driver::take_list`] has a list.
-    fn has_list(&self) -> bool;
-    /// Removes the next list of steps to execute from the driver's queue, and returns its id and JSON text.
-    fn take_list(&mut self) -> Option<(u64, String)>;
-    /// Tells the driver that `step` is about to be executed. Not called for steps that only wait.
-    fn on_step(&mut self, world: &World, step: &Step);
-    /// Tells the driver that `step`, which is inside `when`, is about to be executed.
-    fn on_triggered_step(&mut self, world: &World, step: &Step);
-    /// Tells the driver that the list of steps `id` has ended. A successful outcome contains the list's warnings.
-    fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>);
-    /// Lets virtual time pass at once until `until`. The group members of the nodes `expire` send no heartbeats
-    /// meanwhile.
-    fn skip(&mut self, world: &World, until: Time, expire: Vec<NodeId>);
+/// Something that happens inside a live run.
+#[derive(Copy, Clone)]
+pub enum Observed<'a> {
+    /// The cluster has handled an event.
+    Event,
+    /// A real client sends a request.
+    Request { connection: ConnectionId, client_id: &'a Arc<str>, request: &'a Request },
+    /// A real client receives the response to the oldest unanswered request of a connection.
+    Response { connection: ConnectionId, response: &'a Response },
+    /// A real client has a new connection. An earlier one may have had the same id.
+    Opened(ConnectionId),
+    /// A step is about to be executed. Steps that only wait, and the steps inside `when`, are left out.
+    Step(&'a Step),
+    /// A step inside `when` is about to be executed.
+    Triggered(&'a Step),
+    /// A `skip` step begins.
+    Skip { until: Time },
 }
 
-/// The outcome of [`Driver::step`].
-pub enum Stepped {
-    /// An event was handled.
-    Event,
-    /// Virtual time has reached `until`.
-    Reached,
-    /// The driver asks for a call of [`Driver::inspect`], to read the state of the run.
-    Inspect,
-    /// The driver asks to end the run.
-    End,
+/// A callback that sees what happens in a live run, and cannot change it.
+pub type Observer<'a> = &'a dyn Fn(&World, Observed<'_>);
+
+/// Something on which the owner of a [`LiveRun`] must act.
+pub enum Notice {
+    /// A posted list has ended, with its warnings if it succeeded.
+    ListDone { id: u64, outcome: Result<Vec<String>, ListError> },
+    /// Virtual time must pass at once until `until`. The group members of `expire` send no heartbeats meanwhile.
+    Skip { until: Time, expire: Vec<NodeId> },
 }
 
 /// The reason why a list of steps did not complete.
@@ -79,32 +80,44 @@ pub enum ListError {
 
 /// The part of a [`Runner`] that only a live run has.
 pub(super) struct Live<'a> {
-    driver: &'a mut dyn Driver,
-    pub progress: Progress,
-    /// The brokers that were restarted before their previous ZooKeeper session had expired, and are not up yet.
-    restarted_early: Vec<NodeId>,
-    has_ended: bool,
-}
-
-/// The part of [`Live`] that its driver can inspect.
-pub(super) struct Progress {
+    observer: Observer<'a>,
+    notices: VecDeque<Notice>,
+    pub feed: Option<Feed>,
     /// The steps that failed while no caller was waiting for them: those of the scenario file, and those in `when`.
     failures: Vec<Unmet>,
-    pub feed: Option<Feed>,
-    /// When the last step of the scenario file has ended.
-    file_steps_ended: Option<Time>,
-    seed: u64,
+    /// The brokers that were restarted before their previous ZooKeeper session had expired, and are not up yet.
+    restarted_early: Vec<NodeId>,
 }
 
-/// Read-only access to a run of `trial serve`, between two simulation events.
-pub struct Inspection<'a, 'run> {
-    runner: &'a Runner<'run>,
-    progress: &'a Progress,
+/// How a live run begins.
+pub struct Start<'a> {
+    pub seed: u64,
+    /// The date at which the cluster is up, in milliseconds since 1970.
+    pub date_millis: i64,
+    /// Called on the cluster before it starts.
+    pub prepare: &'a dyn Fn(&mut World),
+}
+
+/// A run whose owner handles the events. The owner repeats these calls:
+///
+/// 1. [`LiveRun::proceed`], which returns a time.
+/// 2. `World::step_unfollowed`, at most up to that time.
+/// 3. [`LiveRun::after_event`] if there was an event, and [`LiveRun::at_limit`] if that time was reached.
+pub struct LiveRun<'a> {
+    runner: Runner<'a>,
+    seed: u64,
+    lists: Vec<List>,
+    /// The posted lists that have not begun yet, each with its id.
+    posted: VecDeque<(u64, Steps)>,
+    /// When a list or the feed continues at the latest. `None` if they must continue now.
+    waits_until: Option<Time>,
+    /// When the last step of the scenario file has ended.
+    file_steps_ended: Option<Time>,
 }
 
 /// A list of steps that is being executed.
 struct List {
-    /// The id that the [`Driver`] gave this list, or `None` for the steps of the scenario file.
+    /// The id with which this list was posted, or `None` for the steps of the scenario file.
     id: Option<u64>,
     path: Path,
     steps: Vec<Step>,
@@ -127,69 +140,161 @@ impl List {
     }
 }
 
-/// Starts the cluster of a scenario so that its wall clocks show `start_millis` when it is up, and runs it until the
-/// driver ends the run. `prepare` is called on the cluster before it starts.
-///
-/// # Errors
-/// If the cluster does not start.
-pub fn run_live(
-    (ready, era, seed): (&ValidScenario, &Era, u64),
-    start_millis: i64,
-    prepare: &dyn Fn(&mut World),
-    driver: &mut dyn Driver,
-) -> Result<RunResult, Problem> {
-    let boot = |takes: Time| {
-        let mut plan = plan(ready, era);
-        plan.spec.epoch_millis = start_millis - takes.millis() as i64;
-        let mut runner = Runner::of_plan(ready, era, seed, true, &plan);
-        runner.budget = Budget { events: u64::MAX, time: Micros(u64::MAX / 2), bytes: u64::MAX };
-        runner.regardless = false;
-        runner.world.accept_external_clients(&plan.spec, era);
-        prepare(&mut runner.world);
-        match runner.boot() {
-            Err(stop) => Err(Problem::new(runner.failure(stop).to_string())),
-            Ok(()) => Ok(runner),
+impl<'a> LiveRun<'a> {
+    /// Starts the cluster of a scenario, in the release for which it was validated.
+    ///
+    /// # Errors
+    /// If the cluster does not start.
+    pub fn start(
+        ready: &'a ValidScenario,
+        start: &Start<'_>,
+        observer: Observer<'a>,
+    ) -> Result<LiveRun<'a>, Problem> {
+        let era = ready.asked.as_ref().expect("a live run has one release");
+        let boot = |takes: Time| {
+            let mut plan = plan(ready, era);
+            plan.spec.epoch_millis = start.date_millis - takes.millis() as i64;
+            let mut runner = Runner::of_plan(ready, era, start.seed, true, &plan);
+            runner.budget = Budget { events: u64::MAX, time: Micros(u64::MAX / 2), bytes: u64::MAX };
+            runner.regardless = false;
+            runner.world.accept_external_clients(&plan.spec, era);
+            (start.prepare)(&mut runner.world);
+            match runner.boot() {
+                Err(stop) => Err(Problem::new(runner.failure(stop).to_string())),
+                Ok(()) => Ok(runner),
+            }
+        };
+        // The clocks are set in advance for the usual duration of start-up. If start-up takes a different time, start
+        // the cluster again with the clocks set for that duration.
+        let usual = Time(5_000_000);
+        let mut runner = boot(usual)?;
+        if runner.world.now() != usual {
+            runner = boot(runner.world.now())?;
         }
-    };
-    // The clocks are set in advance for the usual duration of start-up. If start-up takes a different time, start the
-    // cluster again with the clocks set for that duration.
-    let usual = Time(5_000_000);
-    let mut runner = boot(usual)?;
-    if runner.world.now() != usual {
-        runner = boot(runner.world.now())?;
+        runner.shorten_data_links();
+        runner.reads_wanted = !ready.names.clients.is_empty();
+        runner.heading("the cluster accepts real clients");
+        runner.extended_names = Some(ready.names.clone());
+        runner.live = Some(Live {
+            observer,
+            notices: VecDeque::new(),
+            feed: None,
+            failures: Vec::new(),
+            restarted_early: Vec::new(),
+        });
+        let steps = ready.scenario().steps.clone();
+        runner.add_named_clients(&steps);
+        let path = Path::default().key("steps");
+        let lists =
+            vec![List { id: None, path, steps, index: 0, wait: None, task: None, warnings: Vec::new() }];
+        Ok(LiveRun {
+            runner,
+            seed: start.seed,
+            lists,
+            posted: VecDeque::new(),
+            waits_until: None,
+            file_steps_ended: None,
+        })
     }
-    runner.shorten_data_links();
-    runner.reads_wanted = !ready.names.clients.is_empty();
-    runner.heading("the cluster accepts real clients");
-    runner.extended_names = Some(ready.names.clone());
-    let progress = Progress { failures: Vec::new(), feed: None, file_steps_ended: None, seed };
-    runner.live = Some(Live { driver, progress, restarted_early: Vec::new(), has_ended: false });
-    runner.serve();
-    let failures = runner.live.take().map(|live| live.progress.failures).unwrap_or_default();
-    Ok(runner.conclude_live(seed, &failures))
-}
 
-impl Inspection<'_, '_> {
     pub fn world(&self) -> &World {
         &self.runner.world
     }
 
-    /// Returns the result that the run would have if it ended now. The run itself is not changed.
-    pub fn result(&self) -> RunResult {
-        let Runner { ready, era, tracker, .. } = self.runner;
-        let mut copy = self.runner.fork().runner(ready, era);
-        (copy.tracker, copy.regardless) = (tracker.clone(), false);
-        copy.conclude_live(self.progress.seed, &self.progress.failures)
+    pub fn world_mut(&mut self) -> &mut World {
+        &mut self.runner.world
+    }
+
+    fn live(&self) -> &Live<'a> {
+        self.runner.live.as_ref().expect("the run is live")
+    }
+
+    /// Adds a list of steps, which the next [`LiveRun::proceed`] begins. This counts as an event.
+    pub fn post(&mut self, id: u64, steps: Steps) {
+        self.runner.world.hash_external(steps.text().as_bytes());
+        self.posted.push_back((id, steps));
+        self.waits_until = None;
+        self.after_event();
+    }
+
+    /// Executes the steps that are due. Returns the time up to which the owner may handle the next event.
+    pub fn proceed(&mut self) -> Time {
+        loop {
+            match self.waits_until {
+                Some(until) if !self.can_continue() => return until.min(self.runner.next_timed_work()),
+                _ => self.waits_until = Some(self.continue_lists()),
+            }
+        }
+    }
+
+    /// Lets the steps see the event that the owner has just handled.
+    pub fn after_event(&mut self) {
+        if let Err(stop) = self.runner.after_event() {
+            self.runner.on_unattended_failure(stop);
+            self.waits_until = None;
+        }
+    }
+
+    /// Tells the run that the time of [`LiveRun::proceed`] was reached without an event.
+    pub fn at_limit(&mut self) {
+        match self.runner.do_timed_work() {
+            Ok(true) => return,
+            Ok(false) => {}
+            Err(stop) => self.runner.on_unattended_failure(stop),
+        }
+        self.waits_until = None;
+    }
+
+    pub fn next_notice(&mut self) -> Option<Notice> {
+        self.runner.live().notices.pop_front()
+    }
+
+    fn can_continue(&self) -> bool {
+        self.live().restarted_early.iter().any(|node| !self.runner.awaits_session(*node))
+            || self.lists.iter().any(|list| self.runner.is_condition_met(list))
+    }
+
+    /// Continues all lists and the feed until they must wait. Returns when the first of these waits ends.
+    fn continue_lists(&mut self) -> Time {
+        let runner = &mut self.runner;
+        while let Some((id, steps)) = self.posted.pop_front() {
+            match runner.accept(id, &steps) {
+                Ok(list) => self.lists.push(list),
+                Err(problem) => {
+                    let outcome = Err(ListError::Invalid(problem));
+                    runner.live().notices.push_back(Notice::ListDone { id, outcome });
+                }
+            }
+        }
+        runner.repeat_early_restarts();
+        self.lists.retain_mut(|list| runner.continue_list(list));
+        if self.lists.iter().all(|list| list.id.is_some()) {
+            self.file_steps_ended.get_or_insert(runner.world.now());
+        }
+        self.lists.iter().filter_map(|list| Some(list.wait?.1)).fold(runner.continue_feed(), Time::min)
     }
 
     /// Returns when the last step of the scenario file has ended, unless steps are left.
     pub fn file_steps_ended(&self) -> Option<Time> {
-        self.progress.file_steps_ended
+        self.file_steps_ended
     }
 
-    /// Returns when the last record of the feed is sent, and whether all are written. `None` before the feed begins.
-    pub fn feed(&self) -> Option<(Time, bool)> {
-        self.progress.feed.as_ref().map(|feed| (feed.ends(), feed.is_done()))
+    /// Returns the feed of the `service` step, once it has begun.
+    pub fn feed(&self) -> Option<&Feed> {
+        self.live().feed.as_ref()
+    }
+
+    /// Returns the result that the run would have if it ended now. The run itself is not changed.
+    pub fn result(&self) -> RunResult {
+        let mut copy = self.runner.fork().runner(self.runner.ready, self.runner.era);
+        copy.tracker = self.runner.tracker.clone();
+        copy.regardless = false;
+        copy.conclude_live(self.seed, &self.live().failures)
+    }
+
+    pub fn finish(mut self) -> RunResult {
+        let live = self.runner.live.take().expect("the run is live");
+        self.runner.conclude_live(self.seed, &live.failures)
     }
 }
 
@@ -224,70 +329,16 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Lets the driver handle the next event at or before `until`. Returns whether there was one.
-    #[inline(never)]
-    pub(super) fn step_live(&mut self, until: Time) -> Result<bool, Stop> {
-        let mut live = self.live.take().expect("the run is live");
-        let stepped = loop {
-            match live.driver.step(&mut self.world, until) {
-                Stepped::Event => break Ok(true),
-                Stepped::Reached => break Ok(false),
-                Stepped::End => break Err(Stop::Enough),
-                Stepped::Inspect => {
-                    live.driver.inspect(&Inspection { runner: self, progress: &live.progress });
-                }
-            }
-        };
-        live.has_ended = stepped.is_err();
-        self.live = Some(live);
-        stepped
-    }
-
-    fn serve(&mut self) {
-        let (path, steps) = (Path::default().key("steps"), self.ready.scenario().steps.clone());
-        self.add_named_clients(&steps);
-        let mut lists =
-            vec![List { id: None, path, steps, index: 0, wait: None, task: None, warnings: Vec::new() }];
-        while !self.live().has_ended {
-            while let Some((id, json)) = self.live().driver.take_list() {
-                match self.accept(id, &json) {
-                    Ok(list) => lists.push(list),
-                    Err(problem) => self.live().driver.on_list_done(id, Err(ListError::Invalid(problem))),
-                }
-            }
-            self.repeat_early_restarts();
-            lists.retain_mut(|list| self.continue_list(list));
-            if lists.iter().all(|list| list.id.is_some()) {
-                let now = self.world.now();
-                self.live().progress.file_steps_ended.get_or_insert(now);
-            }
-            let until =
-                lists.iter().filter_map(|list| Some(list.wait?.1)).fold(self.continue_feed(), Time::min);
-            let can_continue = |run: &Runner<'_>| {
-                run.live.as_ref().is_none_or(|live| {
-                    live.has_ended
-                        || live.driver.has_list()
-                        || live.restarted_early.iter().any(|node| !run.awaits_session(*node))
-                }) || lists.iter().any(|list| run.is_condition_met(list))
-            };
-            if let Err(stop @ (Stop::Bad(_) | Stop::Unmet(_))) =
-                self.advance(until, &Path::default(), &can_continue)
-            {
-                self.on_unattended_failure(stop);
-            }
-        }
-    }
-
     pub(in crate::scenarios) fn start_feed(&mut self, feed: Feed) {
-        self.live().progress.feed = Some(feed);
+        self.live().feed = Some(feed);
     }
 
     /// Sends the records of the feed that are due. Returns when to call this again.
     fn continue_feed(&mut self) -> Time {
-        let Some(mut feed) = self.live().progress.feed.take() else { return Time::NEVER };
+        let Some(mut feed) = self.live().feed.take() else { return Time::NEVER };
         feed.proceed(self);
         let now = self.world.now();
-        self.live().progress.feed.insert(feed).due(now)
+        self.live().feed.insert(feed).due(now)
     }
 
     /// Remembers a broker that is being restarted while its previous ZooKeeper session is alive. As in Kafka, it exits
@@ -323,14 +374,14 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn accept(&mut self, id: u64, json: &str) -> Result<List, Problem> {
+    fn accept(&mut self, id: u64, posted: &Steps) -> Result<List, Problem> {
         let names = self.extended_names.as_mut().expect("a live run has its own names");
         names.message_rules = self.message_rules.iter().filter_map(|(name, _)| name.clone()).collect_set();
         names.has_service = true;
         let metadata = self.world.nodes.control_plane();
         let posted::Posted { steps, unused } =
-            posted::read(json, (self.ready.scenario(), self.era), names, metadata)?;
-        let text = json.split_whitespace().collect::<Vec<_>>().join(" ");
+            posted::read(posted, self.ready.scenario(), self.era, names, metadata)?;
+        let text = posted.text().split_whitespace().collect::<Vec<_>>().join(" ");
         let path = Path::default().key(POSTED).index(id as usize).key(&abbreviated(&text, QUOTED));
         names.steps(&steps, &path).map_err(|(_, problem)| problem)?;
         if any_condition(&steps, &watch::asks_for_quiet) {
@@ -359,10 +410,10 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Tells the driver of a live run about a step inside `when`.
-    pub(super) fn on_triggered_step(&mut self, step: &Step) {
-        if let Some(live) = &mut self.live {
-            live.driver.on_triggered_step(&self.world, step);
+    /// Shows the observer of a live run what is about to happen.
+    pub(super) fn show(&self, observed: Observed<'_>) {
+        if let Some(live) = &self.live {
+            (live.observer)(&self.world, observed);
         }
     }
 
@@ -410,14 +461,14 @@ impl<'a> Runner<'a> {
     /// Executes the steps of a list until one must wait. Returns whether the list is still running.
     fn continue_list(&mut self, list: &mut List) -> bool {
         let outcome = match self.execute(list) {
-            Ok(false) | Err(Stop::Enough) => return true,
+            Ok(false) => return true,
             Ok(true) => Ok(std::mem::take(&mut list.warnings)),
             Err(stop) => Err(stop),
         };
         match (list.id, outcome) {
             (Some(id), outcome) => {
                 let outcome = outcome.map_err(|stop| ListError::Failed(self.failure(stop)));
-                self.live().driver.on_list_done(id, outcome);
+                self.live().notices.push_back(Notice::ListDone { id, outcome });
             }
             (None, Err(stop)) => self.on_unattended_failure(stop),
             (None, Ok(_)) => {}
@@ -428,10 +479,8 @@ impl<'a> Runner<'a> {
     /// Executes the steps of a list until one must wait. Returns whether the list is complete.
     fn execute(&mut self, list: &mut List) -> Result<bool, Stop> {
         loop {
-            let (now, path) = (self.world.now(), list.path.index(list.index));
-            if self.live().has_ended {
-                return Err(Stop::Enough);
-            }
+            let now = self.world.now();
+            let path = list.path.index(list.index);
             let Some((_, ends)) = list.wait else {
                 let ends = match list.steps.get(list.index) {
                     Some(step) => {
@@ -485,7 +534,8 @@ impl<'a> Runner<'a> {
             Step::Skip(skip) => {
                 let expire = skip.begin(self, &At::new(step, path, false))?;
                 let until = self.world.now() + skip.span.0;
-                self.live.as_mut().expect("the run is live").driver.skip(&self.world, until, expire);
+                self.show(Observed::Skip { until });
+                self.live().notices.push_back(Notice::Skip { until, expire });
                 Some(skip.span.0)
             }
             Step::RunFor(span) => {
@@ -503,7 +553,7 @@ impl<'a> Runner<'a> {
                         path,
                     ));
                 }
-                self.live.as_mut().expect("the run is live").driver.on_step(&self.world, step);
+                self.show(Observed::Step(step));
                 self.attempt(step, path.clone(), false)?;
                 None
             }
@@ -516,14 +566,14 @@ impl<'a> Runner<'a> {
             Stop::Bad((path, problem)) => {
                 Unmet { what: problem.what, instead: problem.help, place: self.place(&path) }
             }
-            Stop::Enough => unreachable!("the end of a live run is not a failure"),
+            Stop::Enough => unreachable!("a live run has no onlooker"),
         }
     }
 
     fn on_unattended_failure(&mut self, stop: Stop) {
         let failure = self.failure(stop);
         self.world.recorder.say(Voice::Says, &format!("A step failed: {}.", failure.what));
-        self.live().progress.failures.push(failure);
+        self.live().failures.push(failure);
     }
 
     fn conclude_live(mut self, seed: u64, failures: &[Unmet]) -> RunResult {

@@ -101,7 +101,7 @@ use triggers::{Trigger, Triggers};
 use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
 
 /// The reason why a simulation run ends before the scenario's last step has completed.
-pub(in crate::scenarios) enum Stop {
+pub enum Stop {
     /// A scenario step cannot be executed in the current state of the cluster, for example because it restarts a
     /// running node. The program exits with code 2.
     Bad(Found),
@@ -116,7 +116,7 @@ pub(in crate::scenarios) enum Stop {
 pub type Onlooker<'a> = &'a mut dyn FnMut(&World) -> bool;
 
 /// Executes the steps of a scenario on a simulated cluster, and holds the state of that run.
-pub(in crate::scenarios) struct Runner<'a> {
+pub struct Runner<'a> {
     pub ready: &'a ValidScenario,
     pub era: &'a Era,
     pub world: World,
@@ -170,7 +170,7 @@ pub(in crate::scenarios) struct Runner<'a> {
     /// Selects when the run saves snapshots of its state, from which it can be resumed later.
     keep: Keep,
     forks: Vec<Fork>,
-    /// In `trial serve`, the state of the live run, whose driver handles the events and supplies further steps.
+    /// The state that only a run for real clients has.
     live: Option<live::Live<'a>>,
     /// In a run that receives further steps, the names that the scenario and those steps define.
     extended_names: Option<Names>,
@@ -401,6 +401,7 @@ impl<'a> Runner<'a> {
         path: &Path,
         goal: &dyn Fn(&Runner<'_>) -> bool,
     ) -> Result<bool, Stop> {
+        assert!(self.live.is_none(), "the owner of a live run handles its events");
         let reached = self.take_events(until, path, goal);
         follow(self.world.now());
         reached
@@ -416,27 +417,35 @@ impl<'a> Runner<'a> {
             if goal(self) {
                 return Ok(true);
             }
-            let traffic = self.traffic.next().unwrap_or(Time::NEVER);
-            let due = self.triggers.next_due();
-            let limit = until.min(traffic).min(due);
-            let has_stepped = match self.live {
-                None => self.world.step_unfollowed(limit).is_some(),
-                Some(_) => self.step_live(limit)?,
-            };
-            if has_stepped {
+            if self.world.step_unfollowed(until.min(self.next_timed_work())).is_some() {
                 self.after_event()?;
                 self.check_budget(path)?;
-            } else if self.world.now() >= traffic {
-                for (node, style, mut command) in self.traffic.due(self.world.now(), &mut self.sends) {
-                    self.sends.apply_style(style, &mut command, &self.world);
-                    self.world.submit(node, command);
-                }
-            } else if self.world.now() >= due {
-                self.fire_due_triggers()?;
-            } else {
+            } else if !self.do_timed_work()? {
                 return Ok(goal(self));
             }
         }
+    }
+
+    /// Returns when a workload next sends records, or a delayed `when` step fires.
+    #[inline]
+    fn next_timed_work(&self) -> Time {
+        self.traffic.next().unwrap_or(Time::NEVER).min(self.triggers.next_due())
+    }
+
+    /// Sends the records that are due, or else fires the `when` steps that are. Returns whether any were.
+    fn do_timed_work(&mut self) -> Result<bool, Stop> {
+        let now = self.world.now();
+        if self.traffic.next().is_some_and(|due| now >= due) {
+            for (node, style, mut command) in self.traffic.due(now, &mut self.sends) {
+                self.sends.apply_style(style, &mut command, &self.world);
+                self.world.submit(node, command);
+            }
+        } else if now >= self.triggers.next_due() {
+            self.fire_due_triggers()?;
+        } else {
+            return Ok(false);
+        }
+        Ok(true)
     }
 
     fn after_event(&mut self) -> Result<(), Stop> {
@@ -446,7 +455,7 @@ impl<'a> Runner<'a> {
             if self.reads_wanted {
                 self.sends.on_delivery(*node, delivery);
             }
-            if let Some(feed) = self.live.as_mut().and_then(|live| live.progress.feed.as_mut()) {
+            if let Some(feed) = self.live.as_mut().and_then(|live| live.feed.as_mut()) {
                 feed.on_delivery(*node, delivery);
             }
             if let Some(tracker) = &mut self.tracker {

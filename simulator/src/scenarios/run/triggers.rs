@@ -176,7 +176,7 @@ impl Runner<'_> {
             self.choose_idle_operator();
         }
         for (number, step) in when.steps.iter().enumerate() {
-            self.on_triggered_step(step);
+            self.show(super::live::Observed::Triggered(step));
             self.attempt(step, path.key("do").index(number), true)?;
         }
         self.waits_until = waits_until;

@@ -33,7 +33,7 @@ type StepLocation = (Path, &'static str);
 
 /// Tracks whether the scenario steps executed so far have had an effect.
 #[derive(Clone, Default)]
-pub(in crate::scenarios) struct EffectTracker {
+pub struct EffectTracker {
     open: Vec<Open>,
     missed: Vec<Miss>,
     /// The calls on transactional producers, such as `commitTransaction`, that have not returned yet, oldest first.
@@ -64,7 +64,7 @@ struct Open {
 /// What must happen after a scenario step for the step to have an effect. For example, a step that drops messages needs
 /// a matching message to be sent.
 #[derive(Clone, PartialEq)]
-pub(in crate::scenarios) enum Needs {
+pub enum Needs {
     /// The scenario step has an effect only if the simulation continues for some virtual time after the step.
     Time,
     /// The scenario step has an effect only if simulated time advances while the process on the given node is paused.

@@ -26,6 +26,14 @@ pub struct Parsed {
     pub positions: Arc<Positions>,
 }
 
+impl Parsed {
+    /// Returns what parsing would give if `scenario` were written to a file with this name.
+    pub fn of(name: &str, scenario: Scenario) -> Parsed {
+        let source = Source::of(name, &super::write::write(&scenario));
+        Parsed { positions: Arc::new(Positions::of(&source.text)), scenario: Arc::new(scenario), source }
+    }
+}
+
 /// Parses the text of a scenario file. The default Kafka release becomes the first key of `verdicts`.
 ///
 /// The `drop` step has different meanings in versions 1 and 2 of the file format. If a file uses `drop` and states no

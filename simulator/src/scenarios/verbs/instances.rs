@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 const LONGEST: Micros = Micros(3600 * 1_000_000);
 
 /// Selects an instance of the service, now or by its next request.
-#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct InstanceStep {
     /// The number of the instance, from 1. Default: the one that sends the request, or else the first running one.

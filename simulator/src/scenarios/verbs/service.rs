@@ -16,7 +16,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Many, Setting, Span, Table};
-use crate::simulation::instances::{MOST_INSTANCES, Supervision};
+use crate::simulation::instances::MOST_INSTANCES;
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use kafka::ids::Topic;
@@ -375,9 +375,8 @@ impl Verb<Box<Service>> for verb::Service {
     }
 
     fn act(service: &Box<Service>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
-        let supervision =
-            Supervision { restarts: !service.is_test(), expires_on_exit: service.expire_on_exit };
-        run.world.start_instances(service.instances.unwrap_or(1), supervision);
+        run.world.instances.expire_on_exit = service.expire_on_exit;
+        run.world.start_instances(service.instances.unwrap_or(1));
         let (own, service) = (Service::clone(service), Service::clone(service));
         // The server ends a run whose service never connects, and a test may connect as late as it likes.
         run.then_check_until("the service has connected".to_owned(), Micros(u64::MAX / 4), move |run| {

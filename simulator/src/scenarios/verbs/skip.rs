@@ -54,7 +54,7 @@ impl<'de> Deserialize<'de> for Skip {
                 f.write_str(r#"a duration such as "30s", or {"for": "1m", "expire": "client:billing"}"#)
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<Skip, E> {
-                Span::deserialize(text.into_deserializer()).map(|span| Skip { span, expire: Many::default() })
+                Span::deserialize(text.into_deserializer()).map(Skip::of)
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Skip, A::Error> {
                 let object = SkipObject::deserialize(MapAccessDeserializer::new(map))?;
@@ -76,6 +76,11 @@ impl JsonSchema for Skip {
 }
 
 impl Skip {
+    /// Returns a skip during which no session expires.
+    pub fn of(span: Span) -> Skip {
+        Skip { span, expire: Many::default() }
+    }
+
     /// Adds the step's heading to the story. Returns the nodes whose group members send no heartbeats.
     pub(in crate::scenarios) fn begin(&self, run: &mut Runner<'_>, at: &At<'_>) -> Result<Vec<NodeId>, Stop> {
         let found = self.expire.0.iter().map(|client| run.find(client, &at.argument));

@@ -1,0 +1,116 @@
+//! Reads the options and the file of `trial test` into a [`Search`].
+
+use super::arguments::Test;
+use crate::cli::out::Out;
+use crate::cli::served::Cluster;
+use crate::gateway::Listen;
+use crate::harness::faults::{Generator, Profile};
+use crate::harness::plan::{Plan, ServicePlan, with_service};
+use crate::harness::search::{Search, Seeds};
+use crate::host::{Clock, supervised};
+use simulator::scenarios::problem::Problem;
+use simulator::search::explore::parts::Part;
+use std::sync::atomic::AtomicBool;
+
+/// Returns the search for the program `name`, and prints the warnings about its options.
+pub(super) fn search<'a>(
+    arguments: &Test,
+    name: String,
+    interrupted: &'a AtomicBool,
+    out: &Out,
+) -> Result<Search<'a>, Problem> {
+    if arguments.command.is_empty() {
+        let help = "give it after `--`, as in: trial test --feed orders -- python billing.py";
+        return Err(Problem::new("there is no command to test").help(help));
+    }
+    if let Some(word) = arguments.stray.first() {
+        return Err(
+            Problem::new(format!("`{}` is a second file", word.display())).help("give only one before `--`")
+        );
+    }
+    let cluster = Cluster {
+        file: arguments.file.as_deref(),
+        era: arguments.which.era.as_deref(),
+        brokers: arguments.brokers,
+        set: &arguments.settings.set,
+    };
+    let file = cluster.read()?;
+    let step = arguments.service(file.scenario.service().cloned())?;
+    let (mut setup, ready) = cluster.setup(with_service(&file, step.clone()), out)?;
+    let security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
+    let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
+    let fed = step.feed.0.join(", ");
+    for expectation in service.without_input() {
+        let input = expectation.input;
+        out.warnings(&[format!(
+            "warning: `{expectation}` has the input `{input}`, but Trial feeds only {fed}"
+        )]);
+    }
+    let profile = step.chaos.as_deref().map_or(Ok(Profile::Services), Profile::read);
+    let profile =
+        profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
+    let clock = clock(arguments, out)?;
+    // A profile that does not fit the cluster is refused before any seed runs.
+    Generator::new(profile, &setup, &ready, clock)?;
+    let is_all_in_file = file.scenario.service() == Some(&step)
+        && cluster.era.is_none()
+        && cluster.set.is_empty()
+        && profile == Profile::None;
+    Ok(Search {
+        plan: Plan {
+            setup,
+            security,
+            service,
+            command: arguments.command.clone(),
+            clock,
+            memory: arguments.memory << 20,
+        },
+        profile,
+        seeds: seeds(arguments, file.scenario.seed),
+        jobs: arguments.workers.jobs.unwrap_or_else(|| default_jobs(clock)),
+        twice: arguments.twice,
+        keep_going: arguments.keep_going,
+        shrinks: !arguments.no_shrink,
+        found: arguments.found.clone(),
+        name,
+        own_scenario: arguments.file.clone().filter(|_| is_all_in_file),
+        interrupted,
+    })
+}
+
+fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {
+    let part = arguments.part.unwrap_or(Part { number: 1, of: 1 });
+    match (arguments.which.seed, &arguments.seeds, of_file) {
+        (Some(seed), ..) | (None, None, Some(seed)) => Seeds { first: seed, count: 1, part },
+        (None, Some(range), _) => Seeds { first: range.start, count: range.end - range.start, part },
+        (None, None, None) => Seeds { first: 0, count: 10, part },
+    }
+}
+
+fn default_jobs(clock: Clock) -> usize {
+    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    match clock {
+        Clock::Virtual => processors,
+        // In real time, a run mostly waits.
+        Clock::Real => 2 * processors,
+    }
+}
+
+/// Returns the clock that the options ask for, or else the virtual one if it works.
+fn clock(arguments: &Test, out: &Out) -> Result<Clock, Problem> {
+    if arguments.clock == Some(Clock::Real) {
+        if arguments.twice {
+            return Err(Problem::new("`--twice` needs the virtual clock")
+                .help("in real time, no run repeats exactly"));
+        }
+        return Ok(Clock::Real);
+    }
+    let Err(why) = supervised::check() else { return Ok(Clock::Virtual) };
+    if arguments.clock.is_some() || arguments.twice {
+        let option = if arguments.clock.is_some() { "--clock virtual" } else { "--twice" };
+        return Err(Problem::new(format!("`{option}` needs virtual time, which does not work here: {why}"))
+            .help("without the option, the command runs in real time"));
+    }
+    out.error(&format!("note: using `--clock real`, because virtual time does not work here: {why}\n"));
+    Ok(Clock::Real)
+}

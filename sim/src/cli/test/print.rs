@@ -1,0 +1,233 @@
+//! Prints the results of `trial test` as text or JSON, and keeps its JUnit report up to date.
+
+use super::arguments::Test;
+use super::junit;
+use crate::cli::args::Format;
+use crate::cli::interrupt;
+use crate::cli::new::quoted;
+use crate::cli::out::Out;
+use crate::cli::security::command_words;
+use crate::harness::checks::{Judged, Outcome};
+use crate::harness::history::{Fault, History};
+use crate::harness::search::{Progress, Repeat, Results, Search, SeedResult, Shrinking, Shrunk};
+use crate::host::Clock;
+use serde_json::{Value, json};
+use simulator::observers::trace::layout::{counted, harmless};
+use simulator::scenarios::problem::Problem;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+pub(super) struct Printer<'a> {
+    arguments: &'a Test,
+    search: &'a Search<'a>,
+    out: &'a mut Out,
+    /// The words after the file in the command line that tests a fix. A Rust test has no such line.
+    again: Option<String>,
+    /// The caveats that were printed. Most are the same for all seeds.
+    caveats: BTreeSet<String>,
+}
+
+fn word(path: &Path) -> String {
+    quoted(&path.to_string_lossy())
+}
+
+fn fault_count(result: &SeedResult) -> String {
+    counted(result.faults.len() as u64, "fault", "faults")
+}
+
+fn saved_scenario(result: &SeedResult) -> Option<&PathBuf> {
+    result.found.as_ref()?.scenario.as_ref()
+}
+
+impl<'a> Printer<'a> {
+    pub fn new(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
+        Printer { arguments, search, out, again: None, caveats: BTreeSet::new() }
+    }
+
+    /// Returns a printer that also says with which command a fix is tested.
+    pub fn for_command(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
+        let mut words: Vec<String> = arguments.security.as_arguments().collect();
+        words.push("--".to_owned());
+        words.extend(command_words(&arguments.command, &search.plan.security.users));
+        Printer { again: Some(words.join(" ")), ..Printer::new(arguments, search, out) }
+    }
+
+    pub fn on_progress(&mut self, progress: Progress<'_>) -> Result<(), Problem> {
+        match progress {
+            Progress::Begins(results) => {
+                // A path that cannot be written is reported before any seed runs.
+                self.write_junit(results)?;
+                let Search { name, plan, jobs, .. } = self.search;
+                self.out.error(&format!(
+                    "testing {name} on Kafka {release} in {time} time: {seeds}, {at_once} at a time\n",
+                    release = plan.setup.era.release,
+                    time = if plan.clock == Clock::Real { "real" } else { "virtual" },
+                    seeds = counted(results.left, "seed", "seeds"),
+                    at_once = results.left.min(*jobs as u64)
+                ));
+            }
+            Progress::Seed { result, history, judged } => self.print_seed(result, history, judged),
+            // Shrinking takes long, and a CI job may be ended meanwhile.
+            Progress::SeedsDone(results) => self.write_junit(results)?,
+            Progress::Shrinks(result) => self.out.error(&format!(
+                "shrinking the {} of seed {}, which takes several runs\n",
+                fault_count(result),
+                result.seed
+            )),
+            Progress::Concluded(result) => {
+                for line in self.conclusion(result) {
+                    self.say(&line);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub fn finish(mut self, results: &Results) -> Result<(), Problem> {
+        self.write_junit(results)?;
+        let seeds = counted(results.seeds.len() as u64, "seed", "seeds");
+        let mut line = match results.failed().count() {
+            0 if results.seeds.is_empty() => "not judged: no seed has run".to_owned(),
+            0 => format!("{seeds} ok"),
+            failures => format!("{failures} of {seeds} FAILED"),
+        };
+        let is_not_judged =
+            |result: &&SeedResult| !result.fails() && matches!(result.outcome, Outcome::NotJudged(_));
+        let not_judged = results.seeds.iter().filter(is_not_judged).count();
+        if not_judged > 0 {
+            line += &format!(", {not_judged} of them not judged");
+        }
+        match results.left {
+            0 => {}
+            left if self.search.is_interrupted() => {
+                line += &format!("; stopped by {} before {left} more", interrupt::cause())
+            }
+            left => line += &format!("; --keep-going runs the other {left}"),
+        }
+        self.say(&line);
+        Ok(())
+    }
+
+    /// Prints a line for the reader. Standard output has only JSON if that is the format.
+    fn say(&mut self, line: &str) {
+        match self.arguments.format {
+            Format::Text => self.out.line(&harmless(line)),
+            Format::Json => self.out.error(&format!("{}\n", harmless(line))),
+        }
+    }
+
+    fn print_seed(&mut self, result: &SeedResult, history: &History, judged: &Judged) {
+        for caveat in &history.caveats {
+            if !caveat.is_minor && self.caveats.insert(caveat.text.clone()) {
+                self.out.error(&format!("warning: a run may not repeat: {}\n", harmless(&caveat.text)));
+            }
+        }
+        if self.arguments.format == Format::Json {
+            return self.out.line(&harmless(&self.json(result, history, judged).to_string()));
+        }
+        let verdict = match result.outcome {
+            Outcome::Failed(_) => "FAILS",
+            _ if result.fails() => "DIFFERS",
+            Outcome::Passed | Outcome::NotJudged(_) => "ok",
+        };
+        self.say(
+            format!("seed {} {verdict}: {}", result.seed, result.report.headline)
+                .trim_end_matches([':', ' ']),
+        );
+        for line in self.details(result) {
+            self.say(&format!("  {line}"));
+        }
+    }
+
+    fn json(&self, result: &SeedResult, history: &History, judged: &Judged) -> Value {
+        let cluster = &history.clusters[judged.cluster];
+        json!({
+            "seed": result.seed,
+            "ok": !result.outcome.is_failure(),
+            "hash": format!("{:016x}", history.hash()),
+            "virtual_ms": history.virtual_millis(),
+            "era": cluster.era.to_string(),
+            "faults": history.fault_count(),
+            "summary": result.report.headline,
+            "details": result.report.lines,
+            "explanation": result.report.explanation,
+            "kafka_failures": cluster.kafka_failures.iter().map(|failure| failure.name()).collect::<Vec<_>>(),
+            "caveats": history.caveats.iter().map(|caveat| &caveat.text).collect::<Vec<_>>(),
+            "verdict": judged.verdict,
+            "clock": self.search.plan.clock,
+            "repeats": result.repeats(),
+            "difference": result.repeat.as_ref().and_then(Repeat::difference),
+            "found": saved_scenario(result).map(|path| path.to_string_lossy()),
+            "session": result.found.as_ref().map(|found| found.session.to_string_lossy()),
+        })
+    }
+
+    /// Returns the lines below the headline of a seed.
+    fn details(&self, result: &SeedResult) -> Vec<String> {
+        let mut lines = result.report.lines.clone();
+        if let Some(repeat) = &result.repeat {
+            lines.extend(repeat.lines(result.seed));
+        }
+        // Without that option there is one failure, whose conclusion names its file.
+        if self.search.keep_going
+            && let Some(path) = saved_scenario(result)
+        {
+            lines.push(format!("saved as {}", word(path)));
+        }
+        lines
+    }
+
+    /// Returns the lines that say how a failure was shrunk, and how to repeat it.
+    fn conclusion(&self, result: &SeedResult) -> Vec<String> {
+        let (Some(shrinking), Some(found)) = (&result.shrinking, &result.found) else { return Vec::new() };
+        let count = fault_count(result);
+        let mut lines = match shrinking {
+            Shrinking::NotTried => Vec::new(),
+            Shrinking::Shrunk(shrunk) => vec![format!("shrunk from {count} to {}", remaining(shrunk))],
+            Shrinking::Interrupted => vec![format!("not shrunk: stopped by {}", interrupt::cause())],
+            Shrinking::NotRepeated => {
+                vec![format!("not shrunk: the failure did not come back, so the file has all {count}")]
+            }
+        };
+        if let Some(again) = &self.again {
+            lines.push(match found.scenario.as_ref().or(self.search.own_scenario.as_ref()) {
+                Some(file) => format!("test your fix with: trial test {} {again}", word(file)),
+                None => format!("test your fix with the same options and `--seed {}`", result.seed),
+            });
+        }
+        lines.push(format!("see the whole run with: trial view {}", word(&found.session)));
+        lines
+    }
+
+    fn write_junit(&self, results: &Results) -> Result<(), Problem> {
+        let Some(path) = &self.arguments.junit else { return Ok(()) };
+        let mut cases = Vec::new();
+        for result in &results.seeds {
+            let lines = [self.details(result), self.conclusion(result)].concat();
+            cases.push(junit::Case {
+                seed: result.seed,
+                took: result.took,
+                is_ok: !result.fails(),
+                headline: harmless(&result.report.headline).into_owned(),
+                lines: lines.iter().map(|line| harmless(line).into_owned()).collect(),
+            });
+        }
+        junit::write(path, &self.search.name, &cases, results.left)
+    }
+}
+
+/// Describes the faults that remain after shrinking.
+fn remaining(Shrunk { faults, repetitions, checks, failures }: &Shrunk<Fault>) -> String {
+    let mut text = faults.len().to_string();
+    if !faults.is_empty() {
+        let verbs: Vec<&str> = faults.iter().map(|fault| fault.steps[0].verb()).collect();
+        text += &format!(" ({})", verbs.join(", "));
+    }
+    if *repetitions > 1 {
+        text += &format!(", repeated {repetitions} times");
+    }
+    if *checks > 1 {
+        text += &format!("; that failed in {failures} of {checks} more runs");
+    }
+    text
+}

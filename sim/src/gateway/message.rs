@@ -1,0 +1,44 @@
+//! What the gateway reports.
+
+use super::control::{Call, Caller};
+use crate::host::{ConnectionId, ProcessEvent, ProcessId, Stop};
+use bytes::Bytes;
+use kafka::ids::BrokerId;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+/// Something that a program or the user has done.
+pub(crate) enum Message {
+    /// A client has connected to a broker. Either its process or the address tells which instance it belongs to.
+    Opened {
+        connection: ConnectionId,
+        broker: BrokerId,
+        address: SocketAddr,
+        process: Option<ProcessId>,
+    },
+    /// The TLS client of a connection has shown a certificate for this user.
+    Certified {
+        connection: ConnectionId,
+        user: Arc<str>,
+    },
+    /// A request frame without its size.
+    Frame {
+        connection: ConnectionId,
+        frame: Bytes,
+    },
+    /// A connection has ended, with the reason if the gateway has refused what the client sent.
+    Closed {
+        connection: ConnectionId,
+        refusal: Option<String>,
+    },
+    Control(Call, Caller),
+    Process(ProcessId, ProcessEvent),
+    Stop(Stop),
+}
+
+impl Message {
+    /// Returns whether the message is about a connection to a broker or the process that has it.
+    pub fn is_of_client(&self) -> bool {
+        !matches!(self, Message::Control(..) | Message::Stop(_))
+    }
+}

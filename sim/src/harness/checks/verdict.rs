@@ -1,0 +1,39 @@
+//! The verdict of one cluster. `GET /verdict` returns it as JSON.
+
+use super::service::ServiceVerdict;
+use super::summary;
+use crate::harness::history::ClusterHistory;
+use crate::harness::history::audit::Audit;
+use serde::Serialize;
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Verdict {
+    /// Whether no property was violated, the application has not failed, and no step has failed. A loss that the
+    /// settings allow, such as with `acks=1`, counts only if the application reported the record as acknowledged.
+    #[serde(rename = "ok")]
+    pub is_ok: bool,
+    /// The verdict as lines for a terminal, with losses and violations first.
+    pub summary: Vec<String>,
+    #[serde(flatten)]
+    audit: Audit,
+    /// The results for the command that a `service` step has started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<ServiceVerdict>,
+}
+
+impl Verdict {
+    pub fn of(cluster: &ClusterHistory) -> Verdict {
+        let audit = cluster.audit.clone();
+        let service = cluster.service.as_ref().map(|service| ServiceVerdict::of(service, &cluster.incidents));
+        let is_ok = audit.violations.is_empty()
+            && audit.failed_steps.is_empty()
+            && audit.application.as_ref().is_none_or(|application| !application.fails)
+            && service.as_ref().is_none_or(|service| service.failures.is_empty());
+        Verdict { is_ok, summary: summary::lines(&audit, service.as_ref(), is_ok), audit, service }
+    }
+
+    /// Returns the lines about the records that Kafka has lost, and about violated properties.
+    pub fn damage(&self) -> Vec<String> {
+        summary::damage(&self.audit)
+    }
+}

@@ -1,0 +1,202 @@
+//! What the harness needs of a cluster: it takes inputs, lets time pass on request, gives outputs, and can be examined.
+
+use super::history::{Ending, Logs};
+use super::plan::ServicePlan;
+use crate::gateway::control::{Caller, Query};
+use crate::gateway::security::Login;
+use crate::host::{Clock, Signal};
+use bytes::Bytes;
+use kafka::ids::BrokerId;
+use kafka::messages::ApiKey;
+use kafka::messages::api_error::ApiError;
+use kafka::messages::produce::Acks;
+use kafka::messages::sasl_authenticate::Progress;
+use kafka::time::{Micros, Time};
+use serde::{Deserialize, Serialize};
+use simulator::base::nodes::Status;
+use simulator::simulation::incidents::Incident;
+use simulator::simulation::instances::{Exit, InstanceId};
+use std::sync::Arc;
+
+pub(crate) use simulator::scenarios::run::live::{ListError, Steps};
+
+/// A cluster that is up. Between two calls, all its events up to [`Cluster::now`] are handled.
+pub(crate) trait Cluster {
+    fn now(&self) -> Time;
+
+    /// Returns the time of the next event.
+    fn due(&self) -> Time;
+
+    /// Handles the events up to this time.
+    fn advance(&mut self, until: Time);
+
+    fn apply(&mut self, input: Input);
+
+    /// Takes the oldest output. All outputs must be taken before the next input.
+    fn next_output(&mut self) -> Option<Output>;
+
+    /// Answers a GET request of the control API. With the virtual `clock`, the answer is sent before this returns.
+    fn answer(&self, query: Query, caller: Caller, clock: Clock);
+
+    fn activity(&self) -> Activity<'_>;
+
+    fn health(&self) -> Health;
+
+    /// Returns a number that changes when the service writes output, commits a new offset or moves a start offset.
+    fn progress(&self, service: &ServicePlan) -> i128;
+
+    /// Reads all input and output of the service.
+    fn logs(&self, service: &ServicePlan) -> Logs;
+
+    /// Returns whether a client waits for a broker that has lost its request.
+    fn has_half_open_request(&self) -> bool;
+
+    /// Returns whether some acknowledged records are in a partition without a leader, so that they may be lost.
+    fn has_unavailable_records(&self) -> bool;
+}
+
+/// What the steps, the feed and the instances have done so far.
+pub(crate) struct Activity<'a> {
+    /// When the last step of the scenario file has ended, unless steps are left.
+    pub file_steps_ended: Option<Time>,
+    /// When the last record of the feed is sent. `None` before the feed begins.
+    pub feed_ends: Option<Time>,
+    /// Whether the feed's producers have finished.
+    pub is_feed_written: bool,
+    pub incidents: &'a [Incident],
+    /// Whether the `service` step has begun.
+    pub has_started: bool,
+    /// Whether any instance has ever sent a request.
+    pub has_connected: bool,
+    /// Whether an instance is down, or its current process has sent no request.
+    pub is_starting: bool,
+    /// The time by which all faults of instances so far will have ended.
+    pub faults_end: Time,
+}
+
+/// The state of a cluster's own processes.
+pub(crate) struct Health {
+    /// The brokers and controllers that have ever run, and ZooKeeper.
+    pub servers: Vec<ServerHealth>,
+    /// Whether there is a controller, all running brokers serve, and all partitions have a leader and a full ISR.
+    pub is_in_sync: bool,
+}
+
+pub(crate) struct ServerHealth {
+    pub name: String,
+    pub status: Status,
+    pub has_zookeeper_session: bool,
+}
+
+/// What the host must do with an instance and all its child processes.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Order {
+    Start,
+    Signal(Signal),
+}
+
+/// What random faults are aimed by, of one request of a real client.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Requested {
+    pub api: ApiKey,
+    /// The `acks` of a Produce request.
+    pub acks: Option<Acks>,
+}
+
+/// Something that reaches a cluster from outside.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Input {
+    /// A request frame without its size. The first frame opens the connection. No frame may follow an
+    /// [`Input::Closed`] or an [`Output::Close`] of its connection.
+    Frame {
+        connection: u64,
+        broker: BrokerId,
+        frame: Bytes,
+    },
+    /// A SASL token. It counts as a frame, and its response is an [`Output::Login`].
+    Login {
+        connection: u64,
+        broker: BrokerId,
+        login: Login,
+    },
+    /// The client of a connection whose first frame is about to arrive has a certificate for this user.
+    Certified {
+        connection: u64,
+        user: Arc<str>,
+    },
+    /// The client has closed a connection.
+    Closed {
+        connection: u64,
+    },
+    /// A list of scenario steps. Its outcome is an [`Output::StepsDone`] with the same id.
+    Steps {
+        id: u64,
+        steps: Steps,
+    },
+    /// What an application reports about its records. Its outcome is an [`Output::Reported`].
+    Report {
+        json: String,
+    },
+    /// Whether the process has reached its memory limit.
+    MemoryFull(bool),
+    /// The server has fallen behind the wall clock by this time, and virtual time does not catch up.
+    Slipped(Micros),
+    Service(ServiceEvent),
+}
+
+/// Something that a cluster reports to its server.
+#[derive(Clone, Debug)]
+pub(crate) enum Output {
+    /// A real client has sent a request.
+    Requested(Requested),
+    /// The response to the oldest unanswered frame of a connection, in pieces. It has no pieces for `acks=0`.
+    Response { connection: u64, pieces: Vec<Bytes> },
+    /// The broker's answer to the oldest unanswered frame of a connection, which is an [`Input::Login`].
+    Login { connection: u64, outcome: Result<Progress, ApiError> },
+    /// The server must close a connection. `refusal` says why its frame was refused, and is `None` after a fault.
+    Close { connection: u64, refusal: Option<String> },
+    /// Whether a broker's port accepts connections from now on.
+    Listening { broker: BrokerId, accepts: bool },
+    /// A `skip` step has begun. Virtual time must pass at once until `until`.
+    Skipping { until: Time },
+    /// A list of steps has ended, with warnings if it succeeded.
+    StepsDone { id: u64, outcome: Result<Vec<String>, ListError> },
+    /// An application's report was accepted, or was invalid.
+    Reported(Result<(), String>),
+    /// The server must start or signal an instance of the user's service.
+    Order(InstanceId, Order),
+    /// Something that the user must know, such as that a client uses the wrong protocol.
+    Warning(String),
+}
+
+/// What the server reports about the user's service.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum ServiceEvent {
+    /// An instance reaches the brokers on these ports.
+    Listens {
+        instance: InstanceId,
+        ports: Vec<u16>,
+    },
+    /// The next frame of this connection is its first.
+    Connects {
+        instance: InstanceId,
+        connection: u64,
+    },
+    Exits {
+        instance: InstanceId,
+        exit: Exit,
+    },
+    /// The supervisor keeps all threads of an instance from running, from now on.
+    Stalls {
+        instance: InstanceId,
+        millis: u64,
+    },
+    /// A line for the story: the instance has printed something, or one of its threads is late.
+    Remark {
+        instance: InstanceId,
+        text: String,
+    },
+    /// The server waits for the service no longer, so that what is missing now counts.
+    Ends(Ending),
+}

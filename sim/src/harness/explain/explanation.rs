@@ -1,0 +1,214 @@
+//! Explains a failure by the life of one record: who wrote or fetched it, what that client committed or aborted, and
+//! which faults hit it.
+
+use super::account::{AFTERMATH, Account, IN_FLIGHT};
+use super::wording::{Actor, Event, seconds, stall};
+use super::{mistake, reported};
+use crate::harness::checks::service::{Kind, ServiceFailure};
+use crate::harness::history::ClusterHistory;
+use crate::harness::history::audit::RecordFailure;
+use crate::harness::history::traffic::{About, Exchange, FaultSpan, Stall, Traffic};
+use kafka::collections::SharedSort;
+use kafka::messages::produce::Acks;
+use kafka::time::{Micros, Time};
+use serde::Serialize;
+use simulator::simulation::incidents::{Incident, What};
+
+/// The most incidents in an explanation.
+const MOST_INCIDENTS: usize = 6;
+
+/// The most stalls, and the most faults of the cluster that are listed for a disturbed request.
+const MOST_FAULTS: usize = 2;
+
+/// The most faults that are listed for a period.
+const MOST_IN_PERIOD: usize = 10;
+
+/// How long before a disturbed request a fault of the cluster may have begun, to be listed.
+const FAULT_WINDOW: Micros = Micros(15_000_000);
+
+/// The events behind a failure, and what follows from them.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Explanation {
+    pub events: Vec<Event>,
+    /// What did not happen.
+    pub remark: Option<String>,
+    /// The request that was the mistake.
+    mistake: Option<String>,
+}
+
+impl Explanation {
+    /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
+    pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
+        let Some(finding) = &failure.finding else { return Some(Explanation::of_process(failure, cluster)) };
+        let traffic = cluster.recording.as_ref()?.traffic(&mistake::followed(finding))?;
+        let mut account = mistake::account(finding, &traffic, cluster);
+        account.is_lost = failure.kind == Kind::Lost;
+        // If no record at all has arrived, the expectation may be wrong, and not the service.
+        if failure.has_no_output && account.remark.is_some() {
+            account.mistake = None;
+        }
+        Some(Explanation::of_record(account, &traffic, cluster))
+    }
+
+    /// Explains a failure that the application's reports show. Returns `None` without a complete recording.
+    pub fn of_reported(failure: &RecordFailure, cluster: &ClusterHistory) -> Option<Explanation> {
+        let recording = cluster.recording.as_ref()?;
+        let reports = recording.reports();
+        let traffic = recording.traffic(&reported::followed(failure, &reports, cluster))?;
+        Some(Explanation::of_record(
+            reported::account(failure, &reports, &traffic, cluster),
+            &traffic,
+            cluster,
+        ))
+    }
+
+    /// Lists the last exits and faults, for a failure that no record shows.
+    fn of_process(failure: &ServiceFailure, cluster: &ClusterHistory) -> Explanation {
+        let is_own = |incident: &&Incident| {
+            incident.what != What::Started
+                && (failure.instance.is_none() || incident.instance == failure.instance)
+        };
+        let (exits, faults): (Vec<_>, Vec<_>) = cluster
+            .incidents
+            .iter()
+            .filter(is_own)
+            .partition(|incident| matches!(incident.what, What::Exited(_)));
+        let mut listed = last(&faults, MOST_FAULTS).to_vec();
+        // The message of the failure has the only exit of a test.
+        if cluster.has_instances() {
+            listed.extend(last(&exits, MOST_INCIDENTS / 2));
+        }
+        listed.shared_sort_by_key(|incident| incident.at);
+        let events = listed.into_iter().map(|incident| Event::of_incident(incident, cluster)).collect();
+        Explanation { events, remark: None, mistake: None }
+    }
+
+    fn of_record(mut account: Account, traffic: &Traffic, cluster: &ClusterHistory) -> Explanation {
+        account.shown.sort_unstable();
+        account.shown.dedup();
+        let shown: Vec<&Exchange> = account.shown.iter().map(|index| &traffic.exchanges[*index]).collect();
+        let mut events: Vec<Event> =
+            account.shown.iter().map(|index| Event::of_exchange(*index, traffic, cluster)).collect();
+        events.append(&mut account.events);
+        for incident in incidents_around(&shown, &cluster.incidents) {
+            let mut event = Event::of_incident(incident, cluster);
+            // A request is listed when it is sent, and an error is injected when it arrives. The cause must come first.
+            if let Some(refused) = shown.iter().find(|exchange| has_error_of(exchange, incident)) {
+                event.at = event.at.min(Time(refused.at.0 - 1));
+            }
+            events.push(event);
+        }
+        for one in traffic.stalls.iter().filter(|one| is_between(one, &shown)).take(MOST_FAULTS) {
+            events.push(Event::by(Actor::Instance(one.instance), one.at, stall(one.millis)));
+        }
+        if let Some(period) = &account.period {
+            for fault in traffic.faults_during(period).take(MOST_IN_PERIOD) {
+                let mut event = Event::of_fault(fault);
+                if let Some(ended) = fault.ended.filter(|ended| *ended > fault.at) {
+                    event.text += &format!(", and lasts until {} ms", ended.millis());
+                }
+                events.push(event);
+            }
+        } else if let Some(first) =
+            shown.iter().find(|exchange| is_disturbed(exchange, &account, &cluster.incidents))
+        {
+            events.extend(faults_near(first.at, traffic).into_iter().map(Event::of_fault));
+        }
+        events.shared_sort_by_key(|event| event.at);
+        let mistake = account.mistake.map(|(index, what)| {
+            let exchange = &traffic.exchanges[index];
+            let api = exchange.api.name_in(&cluster.era);
+            format!("{}'s {api} request at {} {what}", Actor::of(exchange, cluster), seconds(exchange.at))
+        });
+        Explanation { events, remark: account.remark, mistake }
+    }
+
+    /// Returns the time of the last event.
+    pub fn focus(&self) -> Option<Time> {
+        self.events.last().map(|event| event.at)
+    }
+
+    pub fn lines(&self) -> Vec<String> {
+        let width = self.focus().map_or(0, |at| seconds(at).len());
+        let events = self.events.iter().map(|event| format!("{:>width$}  {event}", seconds(event.at)));
+        let mistake = self.mistake.iter().map(|mistake| format!("the mistake: {mistake}"));
+        events.chain(self.remark.clone()).chain(mistake).collect()
+    }
+}
+
+fn last<T>(all: &[T], count: usize) -> &[T] {
+    &all[all.len().saturating_sub(count)..]
+}
+
+/// Returns whether a request has got the error that an incident has injected.
+fn has_error_of(exchange: &Exchange, incident: &Incident) -> bool {
+    matches!(incident.what, What::Refused { error, .. } if exchange.result == Some(Err(error)))
+}
+
+/// Returns whether a request has gone wrong in a way that no incident explains.
+fn is_disturbed(exchange: &Exchange, account: &Account, incidents: &[Incident]) -> bool {
+    let is_aimed_at_it = |incident: &Incident| {
+        incident.instance == exchange.instance
+            && incident.moment.is_some()
+            && (exchange.at..exchange.at + IN_FLIGHT).contains(&incident.at)
+    };
+    match (exchange.result, &exchange.about) {
+        (Some(Ok(())), About::Produced(produced)) => produced.acks != Acks::All && account.is_lost,
+        (Some(Ok(())), _) => false,
+        (Some(Err(_)), _) => !incidents.iter().any(|incident| has_error_of(exchange, incident)),
+        (None, _) => !incidents.iter().any(is_aimed_at_it),
+    }
+}
+
+/// Returns the last faults of the cluster that may have disturbed a request which was sent at `sent`.
+fn faults_near(sent: Time, traffic: &Traffic) -> Vec<&FaultSpan> {
+    let is_near = |fault: &&FaultSpan| {
+        fault.is_of_cluster && fault.at + FAULT_WINDOW >= sent && fault.at <= sent + IN_FLIGHT
+    };
+    let mut near: Vec<&FaultSpan> = traffic.faults.iter().rev().filter(is_near).collect();
+    // Of the steps at one moment, the earlier ones prepare the last.
+    near.dedup_by_key(|fault| fault.at);
+    near.truncate(MOST_FAULTS);
+    near
+}
+
+/// Returns what happened to the senders of the requests `shown` from the first of them on, up to the end of a process
+/// that follows the last. Without requests, returns the last incidents of the run.
+fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&'a Incident> {
+    let mut own: Vec<&Incident> =
+        incidents.iter().filter(|incident| !matches!(incident.what, What::Started | What::Added)).collect();
+    let (Some(first), Some(latest)) = (shown.first(), shown.last()) else {
+        return last(&own, MOST_INCIDENTS / 2).to_vec();
+    };
+    // Only the first of the requests that a step refuses is an incident, and it may precede the record.
+    let refusal = incidents.iter().rfind(|incident| {
+        let What::Refused { api, .. } = incident.what else { return false };
+        incident.at <= latest.at + IN_FLIGHT
+            && shown.iter().any(|exchange| exchange.api == api && has_error_of(exchange, incident))
+    });
+    own.retain(|incident| {
+        shown.iter().any(|exchange| exchange.instance == incident.instance)
+            && (first.at..=latest.at + AFTERMATH).contains(&incident.at)
+            && Some(*incident) != refusal
+    });
+    let (during, after) = own.split_at(own.partition_point(|incident| incident.at <= latest.at));
+    // The sessions and transactions of an instance that has ended would have timed out in any case.
+    let follows_ending = |incident: &Incident| {
+        !incident.what.is_ending()
+            && own.iter().any(|other| other.at == incident.at && other.what.is_ending())
+    };
+    let mut listed = Vec::from_iter(refusal);
+    listed.extend(during.iter().filter(|incident| !follows_ending(incident)).take(MOST_INCIDENTS));
+    // Once a write has its response, the end of its process no longer affects it.
+    if !shown.iter().any(|exchange| matches!(exchange.about, About::Produced(_)) && exchange.result.is_some())
+    {
+        listed.extend(after.iter().find(|incident| incident.what.is_ending()));
+    }
+    listed
+}
+
+/// Returns whether a stall lies between two of the requests `shown` of its instance.
+fn is_between(stall: &Stall, shown: &[&Exchange]) -> bool {
+    let own = || shown.iter().filter(|exchange| exchange.instance == Some(stall.instance));
+    own().any(|exchange| exchange.at <= stall.at) && own().any(|exchange| exchange.at > stall.at)
+}

@@ -1,0 +1,159 @@
+//! What one run of `trial test` has shown, in words.
+
+use super::explanation::Explanation;
+use crate::harness::checks::service::{Kind, ServiceFailure, ServiceVerdict};
+use crate::harness::checks::{Failure, Judged, Outcome, Unjudged};
+use crate::harness::history::{ClusterHistory, History};
+use simulator::observers::trace::layout::counted;
+use simulator::search::why::failure::Failure as KafkaFailure;
+use simulator::simulation::incidents::{Incident, What};
+
+const FATAL_ERRORS: &str = "the faults included errors that a client may not retry; for a test that does not \
+    handle them, use `--chaos everything`";
+
+const NO_FAULT: &str = "no random fault was injected; the first comes a few seconds after the first request";
+
+/// The most failures of Kafka in one run whose cause is searched.
+const MOST_FLAWS: usize = 3;
+
+/// The text may quote the user's program, so it must be escaped for the place where it is shown.
+pub(crate) struct Report {
+    pub headline: String,
+    pub lines: Vec<String>,
+    pub explanation: Option<Explanation>,
+}
+
+impl Report {
+    pub fn of(history: &History, judged: &Judged) -> Report {
+        let cluster = &history.clusters[judged.cluster];
+        let verdict = &judged.verdict;
+        let service = verdict.service.as_ref().expect("a run of `trial test` has a `service` step");
+        let mut report = if judged.outcome == Outcome::Failed(Failure::Other) {
+            let (first, rest) = verdict.summary.split_first().expect("a verdict has a line");
+            Report {
+                headline: first.trim_end_matches(':').to_owned(),
+                lines: rest.to_vec(),
+                explanation: None,
+            }
+        } else {
+            let mut report = match judged.service_failure() {
+                Some(failure) => Report::of_failure(failure, service, history, cluster),
+                None => Report {
+                    headline: totals(judged.outcome, service, history, cluster),
+                    lines: Vec::new(),
+                    explanation: None,
+                },
+            };
+            report.lines.extend(verdict.damage());
+            report.lines.extend_from_slice(service.notes());
+            report
+        };
+        let lines = &mut report.lines;
+        if judged.outcome.is_failure() {
+            if history.was_reset() {
+                lines.push(format!(
+                    "this is the verdict of cluster {}; each `/reset` begins another",
+                    judged.cluster + 1
+                ));
+            }
+            if let Some(caveat) = history.caveats.iter().find(|caveat| !caveat.is_minor) {
+                lines.push(format!("`--clock real` shows whether it matters that {}", caveat.text));
+            }
+        }
+        lines.extend(cluster.kafka_failures.iter().take(MOST_FLAWS).map(|failure| flaw(failure, cluster)));
+        lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
+        if history.is_random && history.fault_count() == 0 && !judged.outcome.is_failure() {
+            lines.push(format!("warning: {NO_FAULT}"));
+        }
+        report
+    }
+
+    fn of_failure(
+        failure: &ServiceFailure,
+        service: &ServiceVerdict,
+        history: &History,
+        cluster: &ClusterHistory,
+    ) -> Report {
+        let explanation = Explanation::of_service(failure, cluster);
+        let mut lines = explanation.as_ref().map_or(Vec::new(), Explanation::lines);
+        lines.extend(output(failure, history));
+        if failure.kind == Kind::CommandFailed
+            && !cluster.faults.is_empty()
+            && cluster.incidents.iter().any(is_fatal)
+        {
+            lines.push(FATAL_ERRORS.to_owned());
+        }
+        // Two expectations can fail by the same record, and its line is shown once.
+        for other in service.failures.iter().filter(|other| other.message != failure.message) {
+            lines.push(format!("also: {}", other.message));
+        }
+        Report { headline: failure.message.clone(), lines, explanation }
+    }
+}
+
+/// Returns what a run without a failure has checked.
+fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster: &ClusterHistory) -> String {
+    let mut clauses = match outcome {
+        Outcome::NotJudged(Unjudged::KafkaFailed) => {
+            vec![format!("not judged, because Kafka broke a guarantee: {}", service.failures[0].message)]
+        }
+        Outcome::NotJudged(Unjudged::NoRequest) => vec!["not judged: the command sent no request".to_owned()],
+        Outcome::Passed => service.totals(),
+        Outcome::Failed(_) => unreachable!("a failure has its own headline"),
+    };
+    if !cluster.kafka_failures.is_empty() && outcome != Outcome::NotJudged(Unjudged::KafkaFailed) {
+        clauses.insert(0, "Kafka broke a guarantee".to_owned());
+    }
+    if history.is_random {
+        clauses.push(counted(history.fault_count(), "random fault", "random faults"));
+    }
+    if cluster.missed_faults > 0 {
+        clauses.push(format!(
+            "{} no matching request",
+            counted(cluster.missed_faults, "fault found", "faults found")
+        ));
+    }
+    clauses.join("; ")
+}
+
+/// Returns whether a client library may have passed a fault on to the application.
+fn is_fatal(incident: &Incident) -> bool {
+    match incident.what {
+        What::Refused { error, .. } => !error.is_retriable(),
+        What::Evicted { .. } | What::Fenced { .. } | What::TimedOut { .. } => true,
+        _ => false,
+    }
+}
+
+/// Returns the end of the output of the instances that may show the cause of a failure.
+fn output(failure: &ServiceFailure, history: &History) -> Vec<String> {
+    let shows_all = matches!(failure.kind, Kind::Behind | Kind::NotJudged);
+    let mut lines = Vec::new();
+    for printed in history.printed.iter().filter(|one| shows_all || failure.instance == Some(one.instance)) {
+        let name = match failure.kind {
+            Kind::CommandFailed => "the command".to_owned(),
+            _ => printed.instance.to_string(),
+        };
+        if printed.last_lines.is_empty() {
+            lines.push(format!("{name} printed nothing"));
+        } else {
+            lines.push(format!("the output of {name} ends with:"));
+            lines.extend(printed.last_lines.iter().map(|line| format!("| {}", line.replace('\t', "    "))));
+        }
+    }
+    lines
+}
+
+/// Returns a line that says which flaw of Kafka has caused `failure`, as far as a scenario can show it.
+fn flaw(failure: &KafkaFailure, cluster: &ClusterHistory) -> String {
+    let name = failure.name();
+    if let KafkaFailure::Loses(_) = failure {
+        return format!("{name}: Kafka allows this loss, so it is not the service's failure");
+    }
+    let causes = cluster.recording.as_ref().map_or(Vec::new(), |recording| recording.known_causes(failure));
+    if causes.is_empty() {
+        format!("{name}: this is Kafka's failure and not the service's; Trial could not name its cause")
+    } else {
+        format!("{name}: this is a known flaw of Kafka and not the service's: {}", causes.join(", "))
+    }
+}

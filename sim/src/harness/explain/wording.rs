@@ -1,0 +1,157 @@
+//! The sentences of an explanation.
+
+use crate::harness::checks::service::named;
+use crate::harness::history::ClusterHistory;
+use crate::harness::history::traffic::{About, Exchange, FaultSpan, Traffic};
+use kafka::messages::produce::Acks;
+use kafka::share::StateCause;
+use kafka::time::Time;
+use serde::{Serialize, Serializer};
+use simulator::base::nodes::{CLIENT_PREFIX, INSTANCE_PREFIX};
+use simulator::observers::trace::layout::offset_range;
+use simulator::simulation::incidents::Incident;
+use simulator::simulation::instances::InstanceId;
+use std::fmt;
+use std::sync::Arc;
+
+/// The subject of a sentence.
+#[derive(Clone, Debug)]
+pub(crate) enum Actor {
+    Instance(InstanceId),
+    /// A client with this `client.id`.
+    Client(Arc<str>),
+    /// The program that calls the control API.
+    Test,
+    Coordinator,
+}
+
+impl Actor {
+    pub(super) fn of(exchange: &Exchange, cluster: &ClusterHistory) -> Actor {
+        match exchange.instance {
+            Some(instance) if cluster.has_instances() => Actor::Instance(instance),
+            _ => Actor::Client(exchange.client_id.clone()),
+        }
+    }
+
+    /// Returns the name in the column of a story.
+    pub fn node_name(&self) -> String {
+        match self {
+            Actor::Instance(instance) => format!("{INSTANCE_PREFIX}{}", instance.0),
+            Actor::Client(id) => format!("{CLIENT_PREFIX}{id}"),
+            Actor::Test => "test".to_owned(),
+            Actor::Coordinator => "coordinator".to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for Actor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Actor::Instance(instance) => instance.fmt(f),
+            Actor::Client(id) => write!(f, "client {id}"),
+            Actor::Test | Actor::Coordinator => write!(f, "the {}", self.node_name()),
+        }
+    }
+}
+
+/// One line of an explanation.
+#[derive(Clone, Debug)]
+pub(crate) struct Event {
+    pub at: Time,
+    /// `None` if the text is a whole sentence.
+    pub actor: Option<Actor>,
+    pub text: String,
+}
+
+impl Event {
+    pub(super) fn by(actor: Actor, at: Time, text: String) -> Event {
+        Event { at, actor: Some(actor), text }
+    }
+
+    pub(super) fn of_incident(incident: &Incident, cluster: &ClusterHistory) -> Event {
+        let instance = incident.instance.filter(|_| cluster.has_instances());
+        Event {
+            at: incident.at,
+            actor: None,
+            text: Incident { instance, ..incident.clone() }.text("a client", &cluster.era),
+        }
+    }
+
+    pub(super) fn of_fault(fault: &FaultSpan) -> Event {
+        Event { at: fault.at, actor: None, text: format!("the fault {} begins", fault.step) }
+    }
+
+    /// Describes the exchange at a position, with its result.
+    pub(super) fn of_exchange(index: usize, traffic: &Traffic, cluster: &ClusterHistory) -> Event {
+        let exchange = &traffic.exchanges[index];
+        let action = action(&exchange.about, traffic);
+        let text = match (exchange.result, &exchange.about) {
+            (Some(Err(error)), _) => format!("{action}, and gets {}", error.name(&cluster.era)),
+            // The commit that moved past the record has taken effect, whether or not its sender has learned that.
+            (None, _) if traffic.passing_commit() != Some(index) => format!("{action}, and gets no response"),
+            (Some(Ok(())), About::Produced(produced)) if produced.base_offset.is_some() => {
+                format!("{action}, which is acknowledged")
+            }
+            _ => action,
+        };
+        Event::by(Actor::of(exchange, cluster), exchange.at, text)
+    }
+}
+
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.actor {
+            Some(actor) => write!(f, "{actor} {}", self.text),
+            None => f.write_str(&self.text),
+        }
+    }
+}
+
+impl Serialize for Event {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serde_json::json!({ "at_ms": self.at.millis(), "text": self.to_string() }).serialize(serializer)
+    }
+}
+
+fn action(about: &About, traffic: &Traffic) -> String {
+    let place = || traffic.followed.place.expect("only a record with a place is read");
+    match about {
+        About::Fetched { first, last, .. } => {
+            format!("fetches {}, {}", place().0, offset_range(first.0, last.0))
+        }
+        About::FetchedBeyond(from) => format!("fetches {} from offset {from}", place().0),
+        About::Acquired(count) => {
+            let (partition, offset) = place();
+            format!("acquires offset {offset} of {partition}, with delivery count {count}")
+        }
+        About::Acknowledged(kind) => format!(
+            "acknowledges {} as {}",
+            named(&traffic.followed.id),
+            StateCause::Acknowledged(*kind).name()
+        ),
+        About::Produced(produced) => {
+            let how = match produced.acks {
+                _ if produced.is_transactional => " in a transaction",
+                Acks::None => " with acks=0",
+                Acks::Leader => " with acks=1",
+                Acks::All => "",
+            };
+            format!("sends {} to {}{how}", named(&produced.id), produced.partition)
+        }
+        About::Committed { offset, producer: None, .. } => format!("commits offset {offset}"),
+        About::Committed { offset, .. } => format!("adds offset {offset} to its transaction"),
+        About::Ended { is_commit: true, .. } => "commits its transaction".to_owned(),
+        About::Ended { is_commit: false, .. } => "ABORTS its transaction".to_owned(),
+        About::Initialized => "sends InitProducerId, which aborts an open transaction".to_owned(),
+    }
+}
+
+/// Returns a virtual time in seconds, as in `12.4 s`.
+pub(super) fn seconds(at: Time) -> String {
+    format!("{}.{} s", at.millis() / 1000, at.millis() / 100 % 10)
+}
+
+/// Returns a stall in words, as the predicate of a sentence.
+pub(crate) fn stall(millis: u64) -> String {
+    format!("stalls for {millis} ms")
+}

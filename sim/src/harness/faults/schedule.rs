@@ -1,0 +1,131 @@
+//! The faults that a run gets after the steps of the user's own file.
+
+use super::profile::Profile;
+use super::steps;
+use crate::harness::history::Fault;
+use crate::harness::plan::{Plan, Setup, with_service};
+use kafka::time::Micros;
+use simulator::base::nodes::is_feeder;
+use simulator::scenarios::file::{Scenario, Verdict};
+use simulator::scenarios::parse::Parsed;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::words::{Span, Table};
+
+/// How long a short feed continues after the last fault. A consumer that commits automatically does so every 5 s, and
+/// a fault may wait for that request.
+const AFTER_LAST_FAULT: Micros = Micros(8_000_000);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Schedule {
+    faults: Faults,
+    /// Whether the sessions and transactions of a fed instance time out as soon as it has ended.
+    expires_on_exit: bool,
+}
+
+#[derive(Clone, Debug)]
+enum Faults {
+    /// The seed chooses each fault during the run.
+    Random(Profile),
+    Fixed(Vec<Fault>, Feed),
+}
+
+/// How long a run with fixed faults is fed.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Feed {
+    AsPlanned,
+    /// The feed ends soon after the last fault.
+    Short,
+}
+
+impl Schedule {
+    pub fn random(profile: Profile, seed: u64) -> Schedule {
+        // With the clients' default timeouts, a group waits for 45 s after a kill, and later faults would find no
+        // traffic. So only every fourth seed waits.
+        Schedule {
+            faults: Faults::Random(profile),
+            expires_on_exit: profile != Profile::None && seed % 4 != 3,
+        }
+    }
+
+    /// Returns this schedule with exactly these faults.
+    pub fn fixed(&self, faults: &[Fault], feed: Feed) -> Schedule {
+        Schedule { faults: Faults::Fixed(faults.to_vec(), feed), expires_on_exit: self.expires_on_exit }
+    }
+
+    /// Returns the profile of the faults that are chosen during the run.
+    pub fn profile(&self) -> Profile {
+        match self.faults {
+            Faults::Random(profile) => profile,
+            Faults::Fixed(..) => Profile::None,
+        }
+    }
+
+    /// Returns the cluster of a run. Fixed faults become steps of its scenario, so that a file with that scenario
+    /// gives the same run.
+    ///
+    /// # Errors
+    /// If the scenario is invalid.
+    pub fn setup(&self, plan: &Plan, seed: u64) -> Result<Setup, Problem> {
+        let mut service = plan.setup.scenario.scenario.service().expect("a plan has a service").clone();
+        service.expire_on_exit |= self.expires_on_exit && plan.service.is_fed();
+        let setup =
+            Setup { scenario: with_service(&plan.setup.scenario, service), seed, ..plan.setup.clone() };
+        let Faults::Fixed(faults, feed) = &self.faults else { return Ok(setup) };
+        // Validation adds the settings of `--set` and the service's topics, which a saved file must have.
+        let mut scenario = Scenario::clone(setup.validate()?.scenario());
+        scenario.cluster.clients.0.retain(|(name, _)| !is_feeder(name));
+        add_faults(&mut scenario.steps, faults, *feed);
+        let scenario = Scenario {
+            title: format!("The faults under which a program failed in `trial test` with seed {seed}"),
+            about: vec![
+                "Run this file with: trial test FILE -- COMMAND".to_owned(),
+                "`verdicts` names the release, and is about Kafka's own guarantees.".to_owned(),
+            ],
+            seed: Some(seed),
+            verdicts: Table(vec![(setup.era.release.to_string(), Verdict::default())]),
+            told: None,
+            trace: None,
+            ..scenario
+        };
+        Ok(Setup { scenario: Parsed::of("the saved scenario", scenario), set: Vec::new(), ..setup })
+    }
+}
+
+/// Appends `faults` to the steps of a scenario, and turns the random faults of its `service` step off.
+fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
+    for fault in faults {
+        // A fault can be in the list several times, and needs a name of its own each time.
+        let name = format!("fault-{}", all.len());
+        all.push(steps::wait(fault.pause));
+        all.extend(fault.steps.iter().map(|step| renamed(step.clone(), &name)));
+    }
+    let mut waits = Micros::ZERO;
+    for step in all.iter() {
+        if let Step::RunFor(span) = step {
+            waits = waits + span.0;
+        }
+    }
+    for step in all {
+        let Step::Service(service) = step.bare_mut() else { continue };
+        service.chaos = Some(Profile::None.name().to_owned());
+        if feed == Feed::Short && service.is_fed() {
+            service.span = Some(Span(Micros(waits.0.next_multiple_of(1_000_000)) + AFTER_LAST_FAULT));
+        }
+    }
+}
+
+/// Replaces the name that a generated step gives itself or releases.
+fn renamed(mut step: Step, name: &str) -> Step {
+    let own = match step.bare_mut() {
+        Step::Release(own) => Some(own),
+        Step::Hold(messages) | Step::Drop(messages) => messages.name.as_mut(),
+        Step::Delay(delay) => delay.name.as_mut(),
+        Step::Respond(respond) => respond.name.as_mut(),
+        _ => None,
+    };
+    if let Some(own) = own {
+        name.clone_into(own);
+    }
+    step
+}

@@ -1,0 +1,133 @@
+//! The history of a run, and of each of its clusters.
+
+use super::audit::Audit;
+use super::logs::Logs;
+use super::traffic::{Followed, Traffic};
+use crate::harness::plan::ServicePlan;
+use crate::host::Caveat;
+use kafka::era::Era;
+use kafka::time::{Micros, Time};
+use serde::{Deserialize, Serialize};
+use simulator::observers::checkers::external::Report;
+use simulator::scenarios::step::Step;
+use simulator::search::why::failure::Failure;
+use simulator::simulation::incidents::Incident;
+use simulator::simulation::instances::InstanceId;
+use std::sync::Arc;
+
+/// A run that has ended by itself.
+pub(crate) struct History {
+    /// The clusters in their order. There is at least one, and only a test that calls `/reset` has more.
+    pub clusters: Vec<ClusterHistory>,
+    /// Whether the schedule of the run had random faults.
+    pub is_random: bool,
+    pub printed: Vec<Printed>,
+    pub warnings: Vec<String>,
+    pub caveats: Vec<Caveat>,
+}
+
+impl History {
+    /// Returns the hash of all clusters together.
+    pub fn hash(&self) -> u64 {
+        self.clusters.iter().fold(0, |hash, cluster| hash.rotate_left(7) ^ cluster.hash)
+    }
+
+    pub fn virtual_millis(&self) -> u64 {
+        self.clusters.iter().map(|cluster| cluster.ended.millis()).sum()
+    }
+
+    /// Returns the number of random faults in all clusters.
+    pub fn fault_count(&self) -> u64 {
+        self.clusters.iter().map(|cluster| cluster.faults.len() as u64).sum()
+    }
+
+    pub fn was_reset(&self) -> bool {
+        self.clusters.len() > 1
+    }
+}
+
+/// The end of what the processes of one instance have printed.
+pub(crate) struct Printed {
+    pub instance: InstanceId,
+    pub last_lines: Vec<String>,
+}
+
+/// What has happened in one cluster.
+pub(crate) struct ClusterHistory {
+    pub era: Era,
+    pub hash: u64,
+    pub ended: Time,
+    pub audit: Audit,
+    /// The guarantees that Kafka itself has broken.
+    pub kafka_failures: Vec<Failure>,
+    /// `None` if the scenario has no `service` step.
+    pub service: Option<ServiceHistory>,
+    /// The starts and exits of instances, and the faults that have hit them or other clients.
+    pub incidents: Vec<Incident>,
+    /// The random faults.
+    pub faults: Vec<Fault>,
+    /// The number of faults that have waited for a request, and found none.
+    pub missed_faults: u64,
+    pub recording: Option<Box<dyn Recording>>,
+}
+
+impl ClusterHistory {
+    /// Returns whether clients are named by their instance. A test is not called an instance.
+    pub fn has_instances(&self) -> bool {
+        self.service.as_ref().is_some_and(|service| !service.plan.is_test())
+    }
+}
+
+/// What the command of a `service` step has achieved.
+pub(crate) struct ServiceHistory {
+    pub plan: ServicePlan,
+    pub logs: Logs,
+    /// `None` while the harness still waits for the service.
+    pub ending: Option<Ending>,
+    /// The groups that have committed an offset, and are in a rebalance.
+    pub rebalancing: Vec<Arc<str>>,
+}
+
+/// Why the harness waits for the service no longer.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum Ending {
+    /// The service has nothing left to do, or the test has exited.
+    Done,
+    NeverConnected,
+    KeptCrashing {
+        instance: InstanceId,
+        crashes: u32,
+    },
+    /// The time to catch up is over. `is_progressing` says whether the output or the offsets were still changing.
+    OutOfTime {
+        is_progressing: bool,
+    },
+    /// A test in virtual time has not ended. `is_stuck` says whether all its threads wait without a timeout.
+    Endless {
+        is_stuck: bool,
+    },
+}
+
+/// A random fault that was injected.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Fault {
+    pub at: Time,
+    /// The time between the previous step and the start of this fault, so that a file can repeat it at the same moment.
+    pub pause: Micros,
+    /// The steps that inject the fault, wait, and end it. There is at least one.
+    pub steps: Vec<Step>,
+}
+
+/// The requests and responses of a cluster. They are too many to keep in memory for every seed, so they are read only
+/// to explain a failure. A recording that is incomplete gives nothing.
+pub(crate) trait Recording: Send {
+    /// Returns what concerns one record.
+    fn traffic(&self, followed: &Followed) -> Option<Traffic>;
+
+    /// Returns what the application has sent to `POST /report`.
+    fn reports(&self) -> Vec<(Time, Report)>;
+
+    /// Returns the known flaws that cause a failure of Kafka, each as its name and source.
+    fn known_causes(&self, failure: &Failure) -> Vec<String>;
+}

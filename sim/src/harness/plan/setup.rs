@@ -1,0 +1,74 @@
+//! The description of one cluster for real clients.
+
+use crate::gateway::security::Protocol;
+use kafka::era::Era;
+use kafka::ids::BrokerId;
+use kafka::wire::Address;
+use simulator::observers::checkers::external::{FailOn, RecordId};
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::given::Given;
+use simulator::scenarios::parse::Parsed;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::{Kind, Service, Step};
+use simulator::scenarios::validate::{ValidScenario, validate_served};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Everything that determines a session besides its inputs.
+#[derive(Clone, Debug)]
+pub(crate) struct Setup {
+    /// The scenario with the cluster and its first steps.
+    pub scenario: Parsed,
+    pub era: Era,
+    /// The settings that override those of the scenario.
+    pub set: Vec<Given>,
+    pub seed: u64,
+    /// The date at which the cluster is up, in milliseconds since 1970.
+    pub start_millis: i64,
+    /// The address that each broker advertises.
+    pub addresses: BTreeMap<BrokerId, Address>,
+    pub record_id: Option<RecordId>,
+    /// The number of resets before this cluster. It selects the cluster's producer ids and other identifiers.
+    pub resets: u32,
+    /// The findings about the application that fail the verdict in addition to losses.
+    pub fail_on: BTreeSet<FailOn>,
+    /// The users that have a password. If there is one, real clients must log in.
+    pub users: BTreeSet<Arc<str>>,
+    pub has_tls: bool,
+}
+
+impl Setup {
+    pub fn protocol(&self) -> Protocol {
+        Protocol { has_sasl: !self.users.is_empty(), has_tls: self.has_tls }
+    }
+
+    /// Validates the scenario with the release and the settings of the session.
+    pub fn validate(&self) -> Result<ValidScenario, Problem> {
+        validate_served(self.scenario.clone(), Some(&self.era), &self.set)
+    }
+}
+
+pub(crate) fn brokers_of(ready: &ValidScenario) -> Vec<BrokerId> {
+    ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect()
+}
+
+/// Returns a scenario with this `service` step. A new step follows the steps that set the cluster up, and precedes the
+/// first fault or wait.
+pub(crate) fn with_service(parsed: &Parsed, service: Service) -> Parsed {
+    // An unchanged scenario keeps its text, so that errors show the user's own lines.
+    if parsed.scenario.service() == Some(&service) {
+        return parsed.clone();
+    }
+    let mut scenario = Scenario::clone(&parsed.scenario);
+    let steps = &mut scenario.steps;
+    let step = Step::Service(Box::new(service));
+    match steps.iter().position(|step| matches!(step.bare(), Step::Service(_))) {
+        Some(position) => steps[position] = step,
+        None => {
+            let sets_up = |step: &&Step| !matches!(step.kind(), Kind::Fault | Kind::Time | Kind::Trigger);
+            steps.insert(steps.iter().take_while(sets_up).count(), step);
+        }
+    }
+    let name = format!("{} with the options", parsed.source.name.trim_end_matches(" with the options"));
+    Parsed::of(&name, scenario)
+}

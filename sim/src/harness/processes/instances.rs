@@ -1,0 +1,167 @@
+//! The instances on a host: executes orders, and tells to which instance a connection or an event belongs.
+
+use super::output::Lines;
+use super::program::Program;
+use crate::gateway::{Addresses, Gateway};
+use crate::harness::cluster::{Order, ServiceEvent};
+use crate::host::{self, Clock, Host, ProcessEvent, ProcessId, Signal};
+use simulator::scenarios::problem::Problem;
+use simulator::simulation::instances::{Exit, InstanceId};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+/// The instances that were ever started. They outlast a reset of the cluster, because a test does.
+pub(crate) struct Instances<'a> {
+    program: Option<&'a Program>,
+    all: BTreeMap<InstanceId, Instance>,
+    /// The instance of each process so far. The last events of a process may be handled after its end.
+    owners: BTreeMap<ProcessId, InstanceId>,
+}
+
+struct Instance {
+    addresses: Addresses,
+    process: Process,
+    lines: Lines,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Process {
+    Running(ProcessId),
+    Killed,
+    /// No process was started yet, or the last one has exited.
+    None,
+}
+
+impl<'a> Instances<'a> {
+    /// There must be a `program` if the scenario has a `service` step.
+    pub fn new(program: Option<&'a Program>) -> Instances<'a> {
+        Instances { program, all: BTreeMap::new(), owners: BTreeMap::new() }
+    }
+
+    /// # Errors
+    /// If the command cannot be started.
+    pub fn execute(
+        &mut self,
+        id: InstanceId,
+        order: Order,
+        gateway: &mut Gateway<'_>,
+    ) -> Result<(), Problem> {
+        match order {
+            Order::Start => self.start(id, gateway)?,
+            Order::Signal(signal) => {
+                // A run that is ending starts no instance, but its faults continue.
+                if let Some(instance) = self.all.get_mut(&id) {
+                    instance.signal(signal, gateway.host);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, id: InstanceId, gateway: &mut Gateway<'_>) -> Result<(), Problem> {
+        let program = self.program.expect("a `service` step has a command");
+        let instance = match self.all.get_mut(&id) {
+            Some(instance) => instance,
+            None => {
+                // In real time, only ports of its own show which instance has connected.
+                let addresses = match gateway.host.clock() {
+                    Clock::Real => gateway.open_private()?,
+                    Clock::Virtual => gateway.addresses().clone(),
+                };
+                self.all.entry(id).or_insert(Instance {
+                    addresses,
+                    process: Process::None,
+                    lines: Lines::default(),
+                })
+            }
+        };
+        // A test that has reset the cluster is still running.
+        if let Process::Running(_) = instance.process {
+            return Ok(());
+        }
+        let command = program.command(id, &instance.addresses, gateway.security);
+        let started = program.open_output(id).and_then(|output| gateway.host.spawn(command, output));
+        let process = started.map_err(|error| {
+            Problem::new(format!("the command `{}` cannot be started: {error}", program.name().display()))
+        })?;
+        instance.process = Process::Running(process);
+        self.owners.insert(process, id);
+        Ok(())
+    }
+
+    pub fn kill_all(&mut self, host: &mut dyn Host) {
+        for instance in self.all.values_mut() {
+            instance.signal(Signal::Kill, host);
+        }
+    }
+
+    /// Returns the ports on which an instance reaches the brokers, in the order of the brokers' ids.
+    pub fn ports_of(&self, id: InstanceId) -> Vec<u16> {
+        let mut brokers = self.all[&id].addresses.brokers.clone();
+        brokers.sort_unstable();
+        brokers.into_iter().map(|(_, (_, port))| port).collect()
+    }
+
+    /// Returns the instance that has connected to `address`, unless another client has.
+    pub fn owner(&self, address: SocketAddr, process: Option<ProcessId>) -> Option<InstanceId> {
+        if let Some(process) = process {
+            return Some(self.owners[&process]);
+        }
+        let is_address =
+            |(host, port): &kafka::wire::Address| *port == address.port() && host.parse() == Ok(address.ip());
+        let has_it = |instance: &Instance| instance.addresses.brokers.iter().any(|(_, own)| is_address(own));
+        self.all.iter().find(|(_, instance)| has_it(instance)).map(|(id, _)| *id)
+    }
+
+    pub fn is_killed(&self, id: InstanceId) -> bool {
+        self.all[&id].process == Process::Killed
+    }
+
+    /// Returns what the cluster must learn of an event of a process.
+    pub fn on_event(
+        &mut self,
+        process: ProcessId,
+        event: ProcessEvent,
+        gateway: &Gateway<'_>,
+    ) -> Vec<ServiceEvent> {
+        let id = self.owners[&process];
+        let instance = self.all.get_mut(&id).expect("the instance was started");
+        let remark = |text: String| ServiceEvent::Remark {
+            instance: id,
+            text: gateway.security.users.hidden_in(&text).into_owned(),
+        };
+        match event {
+            ProcessEvent::Printed(bytes) => {
+                instance.lines.add(&bytes, gateway.host.now()).into_iter().map(remark).collect()
+            }
+            ProcessEvent::ThreadLate { thread, by } => {
+                vec![remark(format!("{thread} wakes {} ms late", by.as_millis()))]
+            }
+            ProcessEvent::Stalled(span) => {
+                vec![ServiceEvent::Stalls { instance: id, millis: span.as_millis() as u64 }]
+            }
+            // A fault has killed the instance while this event was waiting.
+            ProcessEvent::Exited(_) if instance.process != Process::Running(process) => Vec::new(),
+            ProcessEvent::Exited(exit) => {
+                instance.process = Process::None;
+                let exit = match exit {
+                    host::Exit::Code(code) => Exit::Code(code),
+                    host::Exit::Signal(signal) => Exit::Signal(signal),
+                };
+                let last_lines = instance.lines.finish().into_iter().map(remark);
+                last_lines.chain([ServiceEvent::Exits { instance: id, exit }]).collect()
+            }
+        }
+    }
+}
+
+impl Instance {
+    fn signal(&mut self, signal: Signal, host: &mut dyn Host) {
+        if let Process::Running(process) = self.process {
+            host.signal(process, signal);
+        }
+        if signal == Signal::Kill {
+            self.process = Process::Killed;
+        }
+    }
+}

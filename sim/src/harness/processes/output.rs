@@ -1,0 +1,73 @@
+//! Turns what an instance prints into lines for the story. A program may print without limit, so only some are kept.
+
+use simulator::observers::trace::layout::counted;
+use std::time::Duration;
+
+/// The most bytes of one line.
+const LONGEST_LINE: usize = 300;
+
+/// The most lines that are kept at once, and the time after which one more is.
+const BURST: u32 = 100;
+const INTERVAL: Duration = Duration::from_millis(200);
+
+/// The output of one instance.
+#[derive(Default)]
+pub(super) struct Lines {
+    /// The beginning of the current line.
+    line: Vec<u8>,
+    /// The time by which the lines so far would have been printed, at one for each [`INTERVAL`].
+    paced: Duration,
+    left_out: u64,
+}
+
+impl Lines {
+    /// Returns the remarks for the lines that `bytes` complete.
+    pub fn add(&mut self, bytes: &[u8], now: Duration) -> Vec<String> {
+        let mut remarks = Vec::new();
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.line.extend(part.iter().take(LONGEST_LINE - self.line.len()));
+            if !part.ends_with(b"\n") {
+                break;
+            }
+            self.paced = self.paced.max(now);
+            if self.paced < now + BURST * INTERVAL {
+                self.paced += INTERVAL;
+                remarks.extend(self.finish());
+            } else {
+                self.left_out += 1;
+                self.line.clear();
+            }
+        }
+        remarks
+    }
+
+    /// Returns the remarks for the lines that were left out, and for the current line.
+    pub fn finish(&mut self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if self.left_out > 0 {
+            remarks.push(format!("has printed {}", counted(self.left_out, "more line", "more lines")));
+        }
+        let line = String::from_utf8_lossy(self.line.trim_ascii_end()).replace('\t', "    ");
+        if !line.is_empty() {
+            remarks.push(format!("prints: {line}"));
+        }
+        self.left_out = 0;
+        self.line.clear();
+        remarks
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_assembled_and_those_beyond_the_limit_are_counted() {
+        let mut output = Lines::default();
+        assert_eq!(output.add(b"a\r\n\nb", Duration::ZERO), ["prints: a"]);
+        assert_eq!(output.add(b"c\n", Duration::ZERO), ["prints: bc"]);
+        assert_eq!(output.add(&b"d\n".repeat(100), Duration::ZERO).len(), 97);
+        assert_eq!(output.add(b"e\nf", INTERVAL), ["has printed 3 more lines", "prints: e"]);
+        assert_eq!(output.finish(), ["prints: f"]);
+    }
+}

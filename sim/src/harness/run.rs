@@ -1,0 +1,84 @@
+//! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
+
+use super::faults::{Generator, Schedule};
+use super::history::{ClusterHistory, History};
+use super::plan::{Plan, brokers_of};
+use super::processes::{Output, Program};
+use super::server::{self, Event, Options, Stopped};
+use super::simulated::InFile;
+use crate::gateway::{Gateway, Listen};
+use crate::host::real::RealHost;
+use crate::host::{Clock, Host, VirtualTime, supervised};
+use simulator::scenarios::problem::Problem;
+
+/// The size in bytes at which the recording of a run stops.
+const LARGEST_SESSION: u64 = 1 << 30;
+
+/// A run that has ended by itself.
+pub(crate) struct Run {
+    pub history: History,
+    /// Has the files to which the history refers: the session, and the whole output of the instances.
+    pub program: Program,
+}
+
+/// Returns `None` if the run was cancelled.
+///
+/// # Errors
+/// If the cluster or the command does not start.
+pub(crate) fn run(
+    plan: &Plan,
+    schedule: &Schedule,
+    seed: u64,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Option<Run>, Problem> {
+    let setup = schedule.setup(plan, seed)?;
+    let ready = setup.validate()?;
+    let mut program = Program::new(&plan.command, seed, Output::Captured)?;
+    let options = Options {
+        memory: plan.memory,
+        record: Some(program.session_file()),
+        record_limit: LARGEST_SESSION,
+        program: Some(&program),
+        faults: Generator::new(schedule.profile(), &setup, &ready, plan.clock)?,
+        is_cancelled,
+    };
+    let mut clusters = Vec::new();
+    let mut warnings = Vec::new();
+    let mut on_event = |event: Event<'_>| match event {
+        Event::Ready(_) => {}
+        Event::Warning(warning) => warnings.push(warning),
+        Event::Ended { snapshot, faults, .. } => {
+            let recording = InFile { path: program.session_file(), cluster: clusters.len() };
+            clusters.push(ClusterHistory {
+                faults,
+                recording: Some(Box::new(recording)),
+                ..snapshot.history()
+            });
+        }
+    };
+    let mut host = start_host(plan, seed)?;
+    let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
+    if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
+        return Ok(None);
+    }
+    let is_random = options.faults.is_some();
+    let caveats = host.caveats();
+    // This kills the remaining processes, which could otherwise still write to the files.
+    drop(host);
+    program.remove_data();
+    program.hide_passwords(&plan.security.users)?;
+    let history = History { clusters, is_random, printed: program.printed(), warnings, caveats };
+    Ok(Some(Run { history, program }))
+}
+
+fn start_host(plan: &Plan, seed: u64) -> Result<Box<dyn Host>, Problem> {
+    match plan.clock {
+        Clock::Real => match RealHost::new() {
+            Ok(host) => Ok(Box::new(host)),
+            Err(error) => Err(Problem::new(format!("the server cannot start: {error}"))),
+        },
+        // A test may assert how long something takes, so only a fed service is ever late.
+        Clock::Virtual => supervised::start(VirtualTime { seed, has_stalls: plan.service.is_fed() })
+            .map_err(|error| Problem::new(format!("virtual time cannot start: {error}"))),
+    }
+}

@@ -1,0 +1,13 @@
+//! Runs a plan with many seeds. It repeats, saves and shrinks the runs that fail.
+
+mod found;
+mod repeat;
+mod results;
+mod seeds;
+mod shrink;
+
+pub(crate) use found::name_of;
+pub(crate) use repeat::Repeat;
+pub(crate) use results::{Progress, Results, SeedResult, Shrinking};
+pub(crate) use seeds::{Search, Seeds};
+pub(crate) use shrink::Shrunk;

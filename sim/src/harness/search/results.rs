@@ -1,0 +1,78 @@
+//! What a search has found.
+
+use super::found::Found;
+use super::repeat::Repeat;
+use super::shrink::Shrunk;
+use crate::harness::checks::{Judged, Outcome};
+use crate::harness::explain::Report;
+use crate::harness::history::{Fault, History};
+use std::time::Duration;
+
+/// The results of a search so far.
+pub(crate) struct Results {
+    /// The seeds that have run, in their order.
+    pub seeds: Vec<SeedResult>,
+    /// The number of seeds that have not.
+    pub left: u64,
+}
+
+impl Results {
+    pub fn failed(&self) -> impl Iterator<Item = &SeedResult> {
+        self.seeds.iter().filter(|result| result.fails())
+    }
+}
+
+pub(crate) struct SeedResult {
+    pub seed: u64,
+    pub outcome: Outcome,
+    pub report: Report,
+    /// The real time of the first run.
+    pub took: Duration,
+    /// What a second run has shown, if there was one.
+    pub repeat: Option<Repeat>,
+    /// The files of a failure.
+    pub found: Option<Found>,
+    /// The random faults of the cluster that has failed.
+    pub faults: Vec<Fault>,
+    /// Only the first seed with each kind of failure has this, after all seeds have run.
+    pub shrinking: Option<Shrinking>,
+}
+
+impl SeedResult {
+    /// Returns whether a second run was the same, if there was one.
+    pub fn repeats(&self) -> Option<bool> {
+        self.repeat.as_ref().map(Repeat::is_same)
+    }
+
+    /// Returns whether the seed fails the search: its run has failed, or does not repeat.
+    pub fn fails(&self) -> bool {
+        self.outcome.is_failure() || self.repeats() == Some(false)
+    }
+}
+
+/// What has become of the attempt to shrink a failure.
+pub(crate) enum Shrinking {
+    /// The options turn shrinking off, or the failure has no random fault or no scenario file.
+    NotTried,
+    Shrunk(Shrunk<Fault>),
+    /// No further run has had the failure.
+    NotRepeated,
+    Interrupted,
+}
+
+/// What a search reports while it runs.
+pub(crate) enum Progress<'a> {
+    /// The first seed is about to run.
+    Begins(&'a Results),
+    /// A seed has run. Its history is dropped afterwards.
+    Seed {
+        result: &'a SeedResult,
+        history: &'a History,
+        judged: &'a Judged,
+    },
+    /// No further seed runs, but failures are still to be shrunk.
+    SeedsDone(&'a Results),
+    Shrinks(&'a SeedResult),
+    /// The seed has its [`SeedResult::shrinking`].
+    Concluded(&'a SeedResult),
+}

@@ -1,0 +1,66 @@
+//! Serves one cluster, and another after each `POST /reset`.
+
+use super::main_loop::{End, Server, Shared};
+use super::options::{Event, Options, Stopped};
+use crate::gateway::Gateway;
+use crate::harness::faults::Injector;
+use crate::harness::plan::{ServicePlan, Setup};
+use crate::harness::processes::Instances;
+use crate::harness::simulated::Simulated;
+use crate::harness::simulated::record::Writer;
+use kafka::collections::Collect;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+
+/// Serves the cluster of `setup` until the host, the service or `options` end that. `ready` is its validated scenario.
+///
+/// # Errors
+/// If the session file cannot be created, or the cluster or the command does not start.
+pub(crate) fn serve<'a>(
+    gateway: Gateway<'a>,
+    mut setup: Setup,
+    ready: &ValidScenario,
+    options: &'a Options<'a>,
+    report: &'a mut dyn FnMut(Event<'_>),
+) -> Result<Stopped, Problem> {
+    let service = ServicePlan::of(ready);
+    assert_eq!(service.is_some(), options.program.is_some(), "the `service` step starts the program");
+    let mut writer =
+        options.record.as_ref().map(|path| Writer::create(path, options.record_limit)).transpose()?;
+    setup.addresses = gateway.addresses().brokers.iter().cloned().collect_map();
+    let mut shared = Shared {
+        gateway,
+        instances: Instances::new(options.program),
+        service,
+        options,
+        report,
+        resetter: None,
+    };
+    loop {
+        setup.start_millis = shared.gateway.host.date();
+        let mut cluster = Simulated::start(&setup, ready, writer.as_mut(), options.memory)?;
+        // `trial serve` repeats its faults after a reset, and `trial test` continues with others.
+        let series = if shared.service.is_some() { setup.resets } else { 0 };
+        let injector = options.faults.as_ref().map(|generator| Injector::new(generator, series));
+        let (end, faults) = Server::new(&mut shared, &mut cluster, injector).run();
+        // The calls that this cluster has not completed get their error now.
+        shared.gateway.proceed();
+        let snapshot = cluster.finish();
+        if let Some(warning) = writer.as_mut().and_then(Writer::take_warning) {
+            (shared.report)(Event::Warning(warning));
+        }
+        match end {
+            End::Failed(problem) => return Err(problem),
+            End::Stopped(stopped) => {
+                (shared.report)(Event::Ended { snapshot: &snapshot, is_reset: false, faults });
+                return Ok(stopped);
+            }
+            End::Reset(caller) => {
+                (shared.report)(Event::Ended { snapshot: &snapshot, is_reset: true, faults });
+                shared.resetter = Some(caller);
+                shared.gateway.reset();
+                setup.resets += 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,487 @@
+//! The loop for one cluster.
+//!
+//! Each turn does the first of these that applies, and then gives the cluster its inputs and forwards its outputs:
+//!
+//! 1. During a `skip` step, it lets the cluster run ahead.
+//! 2. It handles a message that the cluster's time has caught up with.
+//! 3. It does what the phase of the service needs, or begins a random fault.
+//! 4. It lets the programs run until they do something or the cluster's next event is due, and the cluster follows.
+
+use super::clients::{Clients, Connection};
+use super::memory_limit::{MemoryLimit, Pressure};
+use super::options::{Event, Options, Stopped};
+use super::pace::{Lag, Pace};
+use crate::gateway::control::{Answer, Call, Caller};
+use crate::gateway::security::without_secret_settings;
+use crate::gateway::{Gateway, Message};
+use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps};
+use crate::harness::faults::{Injector, steps};
+use crate::harness::history::{Ending, Fault};
+use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
+use crate::harness::plan::ServicePlan;
+use crate::harness::processes::Instances;
+use crate::host::{Clock, ConnectionId, Signal, Stop};
+use hyper::StatusCode;
+use kafka::time::{Micros, Time};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::words::Jump;
+use simulator::simulation::instances::InstanceId;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+/// The virtual time that a `skip` step runs before the server looks for calls of the control API and for signals.
+const SKIP_SLICE: Micros = Micros(10_000_000);
+
+/// How long a cluster that ends waits for elections. It is longer than the default session timeout of every release.
+const ELECTION_TIME: Micros = Micros(60_000_000);
+
+/// What the clusters of one run have in common.
+pub(super) struct Shared<'a> {
+    pub gateway: Gateway<'a>,
+    pub instances: Instances<'a>,
+    pub service: Option<ServicePlan>,
+    pub options: &'a Options<'a>,
+    pub report: &'a mut dyn FnMut(Event<'_>),
+    /// The caller of `POST /reset`, which is answered when the next cluster is up.
+    pub resetter: Option<Caller>,
+}
+
+/// Why a cluster has ended.
+pub(super) enum End {
+    Reset(Caller),
+    Stopped(Stopped),
+    /// The user's command cannot be started.
+    Failed(Problem),
+}
+
+pub(super) struct Server<'run, 'a> {
+    shared: &'run mut Shared<'a>,
+    cluster: &'run mut dyn Cluster,
+    clients: Clients<'a>,
+    /// `None` until the programs first run.
+    pace: Option<Pace>,
+    memory: MemoryLimit,
+    injector: Option<Injector<'a>>,
+    conductor: Option<Conductor>,
+    is_announced: bool,
+    /// The instances whose ports this cluster knows.
+    introduced: BTreeSet<InstanceId>,
+    /// The messages that wait until the cluster has caught up with their arrival, or until a `skip` has ended.
+    arrived: VecDeque<Message>,
+    /// The inputs that precede all further messages.
+    inputs: VecDeque<Input>,
+    /// The time up to which `skip` steps run the cluster ahead.
+    skips_to: Time,
+    /// The id of the last list of steps.
+    last_list: u64,
+    /// The list that executes the current random fault.
+    fault_list: Option<u64>,
+    /// The list that a recovery or an election waits for.
+    recovery_list: Option<u64>,
+    /// The callers that wait for their lists.
+    callers: BTreeMap<u64, Caller>,
+    reporter: Option<Caller>,
+    end: Option<End>,
+}
+
+impl<'run, 'a> Server<'run, 'a> {
+    pub fn new(
+        shared: &'run mut Shared<'a>,
+        cluster: &'run mut dyn Cluster,
+        injector: Option<Injector<'a>>,
+    ) -> Server<'run, 'a> {
+        Server {
+            clients: Clients::new(&shared.gateway.security.users),
+            pace: None,
+            memory: MemoryLimit::new(shared.options.memory),
+            injector,
+            conductor: shared.service.clone().map(Conductor::new),
+            is_announced: false,
+            introduced: BTreeSet::new(),
+            arrived: VecDeque::new(),
+            inputs: VecDeque::new(),
+            skips_to: Time::ZERO,
+            last_list: 0,
+            fault_list: None,
+            recovery_list: None,
+            callers: BTreeMap::new(),
+            reporter: None,
+            end: None,
+            shared,
+            cluster,
+        }
+    }
+
+    /// Runs the cluster to its end. Returns why it has ended, and its random faults.
+    pub fn run(mut self) -> (End, Vec<Fault>) {
+        self.exchange();
+        while self.end.is_none() {
+            if self.cluster.now() < self.skips_to {
+                self.turn_in_skip();
+            } else {
+                self.turn();
+            }
+            self.exchange();
+        }
+        self.settle();
+        if !self.is_test() {
+            self.shared.instances.kill_all(self.shared.gateway.host);
+        }
+        (
+            self.end.expect("the loop has ended"),
+            self.injector.map_or(Vec::new(), |injector| injector.injected),
+        )
+    }
+
+    /// Forwards the cluster's outputs and gives it the queued inputs, until neither are left.
+    fn exchange(&mut self) {
+        loop {
+            while let Some(output) = self.cluster.next_output() {
+                self.on_output(output);
+            }
+            let Some(input) = self.inputs.pop_front() else { return };
+            self.cluster.apply(input);
+        }
+    }
+
+    fn turn(&mut self) {
+        self.announce();
+        if self.align_clocks() {
+            return;
+        }
+        if let Some(message) = self.arrived.pop_front() {
+            return self.on_message(message);
+        }
+        if self.conduct() || self.inject() {
+            return;
+        }
+        if (self.shared.options.is_cancelled)() {
+            return self.stop(Stopped::Interrupted);
+        }
+        let now = self.cluster.now();
+        let mut due = self.cluster.due();
+        for planned in
+            [self.injector.as_ref().map(Injector::due), self.conductor.as_ref().map(Conductor::due)]
+        {
+            if let Some(planned) = planned
+                && planned > now
+            {
+                due = due.min(planned);
+            }
+        }
+        let pace = self.pace.as_mut().expect("the clocks were aligned");
+        let (reached, message) = pace.wait(&mut self.shared.gateway, now, due);
+        if let Some(message) = message {
+            self.arrived.push_back(message);
+        }
+        self.cluster.advance(reached);
+        self.check_memory();
+    }
+
+    /// Handles other lists of steps, queries and signals. The requests of clients wait, because their timeouts and
+    /// heartbeats follow the host's clock.
+    fn turn_in_skip(&mut self) {
+        loop {
+            // A message of another kind is always handled before the next one is received, so it is the last.
+            if self.arrived.back().is_some_and(|last| !last.is_of_client()) {
+                let message = self.arrived.pop_back().expect("there is a last message");
+                return self.on_message(message);
+            }
+            // In virtual time the programs stand still during a skip.
+            if self.shared.gateway.host.clock() == Clock::Virtual {
+                break;
+            }
+            let Some(message) = self.shared.gateway.wait(Duration::ZERO) else { break };
+            self.arrived.push_back(message);
+        }
+        if (self.shared.options.is_cancelled)() {
+            return self.stop(Stopped::Interrupted);
+        }
+        self.cluster.advance(self.skips_to.min(self.cluster.now() + SKIP_SLICE));
+    }
+
+    /// Returns whether the cluster has fallen behind the host's clock, and gets an input that says so.
+    fn align_clocks(&mut self) -> bool {
+        let host = &*self.shared.gateway.host;
+        let now = self.cluster.now();
+        let pace = self.pace.get_or_insert_with(|| Pace::new(host, now));
+        match pace.align(host, now, self.cluster.due()) {
+            Some(Lag::Slipped(time)) => self.inputs.push_back(Input::Slipped(time)),
+            Some(Lag::Date(millis)) => {
+                self.post(Steps::Built(steps::allowing_no_effect(vec![Step::Age(Jump { millis })])));
+            }
+            None => return false,
+        }
+        true
+    }
+
+    /// Does what the phase of the service needs. Returns whether that was anything.
+    fn conduct(&mut self) -> bool {
+        if self.is_test()
+            && let Some(ending) = endless(self.shared.gateway.host, self.callers.len())
+        {
+            self.end_service(ending);
+            return true;
+        }
+        let Some(conductor) = &mut self.conductor else { return false };
+        let busy =
+            Busy { with_fault: self.fault_list.is_some(), with_recovery: self.recovery_list.is_some() };
+        match conductor.next(self.cluster, busy) {
+            Some(Action::Recover(steps)) => self.recovery_list = Some(self.post(Steps::Built(steps))),
+            Some(Action::Warn(warning)) => self.warn(warning),
+            Some(Action::End(ending)) => self.end_service(ending),
+            None => return false,
+        }
+        true
+    }
+
+    /// Begins a random fault if one is due. Returns whether one was.
+    fn inject(&mut self) -> bool {
+        let (Some(injector), None) = (&mut self.injector, self.fault_list) else { return false };
+        let now = self.cluster.now();
+        let allowed_since =
+            self.conductor.as_ref().map_or(Some(now), |conductor| conductor.allows_faults_since(now));
+        let Some(steps) = allowed_since.and_then(|since| injector.next_fault(now, since)) else {
+            return false;
+        };
+        self.fault_list = Some(self.post(Steps::Built(steps)));
+        true
+    }
+
+    /// Brings a cluster that is ending into a state in which its records can be judged.
+    fn settle(&mut self) {
+        let has_faults = self.injector.as_ref().is_some_and(|injector| !injector.injected.is_empty());
+        match self.end {
+            Some(End::Failed(_)) => {}
+            // The phases of a service include a recovery.
+            Some(End::Stopped(Stopped::Service)) if !self.is_test() => {}
+            _ if has_faults => self.recover(),
+            // A test may end right after it has killed a leader. Only the next leader's log shows what is lost.
+            _ if self.cluster.has_unavailable_records() => self.complete(vec![
+                steps::say("A partition has no leader, so the server waits for an election before it ends."),
+                steps::skip(ELECTION_TIME),
+            ]),
+            _ => {}
+        }
+    }
+
+    fn recover(&mut self) {
+        self.advance_while(|server| server.fault_list.is_some());
+        let mut recovery = Recovery::new(Wait::Skipped);
+        loop {
+            match recovery.next(&self.cluster.health()) {
+                Recovered::After(steps) => self.complete(steps),
+                Recovered::Never(warning) => return self.warn(warning),
+                Recovered::Yes => return,
+            }
+        }
+    }
+
+    /// Executes steps to their end, while the programs stand still.
+    fn complete(&mut self, steps: Vec<Step>) {
+        self.recovery_list = Some(self.post(Steps::Built(steps)));
+        self.exchange();
+        self.advance_while(|server| server.recovery_list.is_some());
+    }
+
+    fn advance_while(&mut self, must_wait: fn(&Self) -> bool) {
+        while must_wait(self) {
+            self.cluster.advance(self.cluster.due());
+            self.exchange();
+        }
+    }
+
+    fn on_message(&mut self, message: Message) {
+        match message {
+            Message::Opened { connection, broker, address, process } => {
+                let instances = &self.shared.instances;
+                match instances.owner(address, process) {
+                    Some(instance) if instances.is_killed(instance) => self.shared.gateway.close(connection),
+                    instance => self.clients.open(connection, broker, instance),
+                }
+            }
+            Message::Certified { connection, user } => self.clients.on_certified(connection, user),
+            Message::Frame { connection, frame } => {
+                if let Err(refusal) = self.clients.on_frame(connection, frame, &mut self.inputs) {
+                    self.close(connection, Some(refusal));
+                }
+            }
+            Message::Closed { connection, refusal } => self.close(connection, refusal),
+            Message::Control(call, caller) => self.on_call(call, caller),
+            Message::Process(process, event) => {
+                for event in self.shared.instances.on_event(process, event, &self.shared.gateway) {
+                    let ends_test = self.is_test() && matches!(event, ServiceEvent::Exits { .. });
+                    self.inputs.push_back(Input::Service(event));
+                    if ends_test {
+                        self.end_service(Ending::Done);
+                    }
+                }
+            }
+            Message::Stop(Stop::Interrupted) => self.stop(Stopped::Interrupted),
+            Message::Stop(Stop::Command(Ok(status))) => self.stop(Stopped::Command(status)),
+            Message::Stop(Stop::Command(Err(error))) => {
+                self.end = Some(End::Failed(Problem::new(error.to_string())))
+            }
+        }
+    }
+
+    fn on_call(&mut self, call: Call, caller: Caller) {
+        match call {
+            Call::Steps(json) => {
+                let id = self.post(Steps::Written(without_secret_settings(&json).into_owned()));
+                self.callers.insert(id, caller);
+            }
+            Call::Report(json) => {
+                assert!(self.reporter.is_none(), "a report is answered within its turn");
+                self.reporter = Some(caller);
+                self.inputs.push_back(Input::Report { json });
+            }
+            Call::Get(query) => self.cluster.answer(query, caller, self.shared.gateway.host.clock()),
+            Call::Reset if self.shared.service.as_ref().is_some_and(ServicePlan::is_fed) => {
+                Answer::error(StatusCode::CONFLICT, "a cluster whose service is being fed cannot be reset")
+                    .send(caller);
+            }
+            Call::Reset => self.end = Some(End::Reset(caller)),
+        }
+    }
+
+    fn on_output(&mut self, output: Output) {
+        let gateway = &mut self.shared.gateway;
+        match output {
+            Output::Requested(request) => {
+                if let Some(injector) = &mut self.injector {
+                    injector.usage.add(request);
+                }
+            }
+            Output::Response { connection, pieces } => gateway.respond(connection, pieces),
+            Output::Login { connection, outcome } => self.clients.on_login(connection, outcome, gateway),
+            Output::Close { connection, refusal } => {
+                // The cluster needs no input for what it has done itself.
+                self.clients.close(connection, gateway);
+                self.warn_of(refusal);
+            }
+            Output::Listening { broker, accepts } => {
+                gateway.set_accepting(broker, accepts);
+                // The cluster closes only the connections that it knows.
+                self.close_all(|connection| !accepts && !connection.is_used && connection.broker == broker);
+            }
+            Output::Skipping { until } => self.skips_to = self.skips_to.max(until),
+            Output::StepsDone { id, outcome } => self.on_list_done(id, outcome),
+            Output::Order(instance, order) => self.on_order(instance, order),
+            Output::Warning(warning) => self.warn(warning),
+            Output::Reported(outcome) => {
+                let answer = match outcome {
+                    Ok(()) => Answer::done(&[]),
+                    Err(message) => Answer::error(StatusCode::BAD_REQUEST, &message),
+                };
+                answer.send(self.reporter.take().expect("a report has a caller"));
+            }
+        }
+    }
+
+    fn on_order(&mut self, instance: InstanceId, order: Order) {
+        // The addresses are printed before anything that an instance prints.
+        self.announce();
+        if order == Order::Start && self.end.is_some() {
+            return;
+        }
+        if let Err(problem) = self.shared.instances.execute(instance, order, &mut self.shared.gateway) {
+            self.end = Some(End::Failed(problem));
+        } else if order == Order::Start && self.introduced.insert(instance) {
+            let ports = self.shared.instances.ports_of(instance);
+            self.inputs.push_back(Input::Service(ServiceEvent::Listens { instance, ports }));
+        } else if order == Order::Signal(Signal::Kill) {
+            self.close_all(|connection| connection.instance == Some(instance));
+        }
+    }
+
+    fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>) {
+        let outcome = outcome.map_err(|error| match error {
+            ListError::Invalid(problem) => (StatusCode::BAD_REQUEST, problem.to_string()),
+            ListError::Failed(unmet) => (StatusCode::CONFLICT, unmet.to_string()),
+        });
+        if let Some(caller) = self.callers.remove(&id) {
+            match outcome {
+                Ok(warnings) => Answer::done(&warnings).send(caller),
+                Err((status, reason)) => Answer::error(status, &reason).send(caller),
+            }
+        } else if self.fault_list == Some(id) {
+            self.fault_list = None;
+            if let Err((_, reason)) = outcome {
+                let number = self.injector.as_ref().expect("a fault has its injector").injected.len();
+                self.warn(format!("fault {number} of `--chaos` was not completed: {reason}"));
+            }
+        } else if self.recovery_list == Some(id) {
+            self.recovery_list = None;
+        }
+    }
+
+    /// Queues a list of steps, and returns its id.
+    fn post(&mut self, steps: Steps) -> u64 {
+        self.last_list += 1;
+        self.inputs.push_back(Input::Steps { id: self.last_list, steps });
+        self.last_list
+    }
+
+    fn check_memory(&mut self) {
+        match self.memory.check(|| self.clients.newest().is_some()) {
+            Some(Pressure::Full(warning)) => {
+                self.warn(warning);
+                self.inputs.push_back(Input::MemoryFull(true));
+            }
+            Some(Pressure::Relieved) => self.inputs.push_back(Input::MemoryFull(false)),
+            Some(Pressure::Exceeded(reason)) => {
+                self.close(self.clients.newest().expect("there is a connection"), Some(reason))
+            }
+            None => {}
+        }
+    }
+
+    fn close(&mut self, connection: ConnectionId, refusal: Option<String>) {
+        self.warn_of(refusal);
+        self.inputs.extend(self.clients.close(connection, &mut self.shared.gateway));
+    }
+
+    fn close_all(&mut self, is_closed: impl Fn(&Connection) -> bool) {
+        for connection in self.clients.select(is_closed) {
+            self.close(connection, None);
+        }
+    }
+
+    /// Tells the owner, or the caller of a reset, that the cluster is up, unless that was done.
+    fn announce(&mut self) {
+        if self.is_announced {
+            return;
+        }
+        self.is_announced = true;
+        match self.shared.resetter.take() {
+            Some(caller) => Answer::done(&[]).send(caller),
+            None => (self.shared.report)(Event::Ready(self.shared.gateway.addresses())),
+        }
+    }
+
+    fn warn_of(&mut self, refusal: Option<String>) {
+        if let Some(warning) = refusal.and_then(|refusal| self.clients.warning_for(&refusal)) {
+            self.warn(warning);
+        }
+    }
+
+    fn warn(&mut self, warning: String) {
+        (self.shared.report)(Event::Warning(warning));
+    }
+
+    fn is_test(&self) -> bool {
+        self.shared.service.as_ref().is_some_and(ServicePlan::is_test)
+    }
+
+    fn end_service(&mut self, ending: Ending) {
+        self.inputs.push_back(Input::Service(ServiceEvent::Ends(ending)));
+        self.stop(Stopped::Service);
+    }
+
+    fn stop(&mut self, stopped: Stopped) {
+        assert!(self.end.is_none(), "no turn follows the end");
+        self.end = Some(End::Stopped(stopped));
+    }
+}

@@ -1,0 +1,49 @@
+//! What the owner of a server gives it, and gets from it.
+
+use crate::gateway::Addresses;
+use crate::harness::faults::Generator;
+use crate::harness::history::Fault;
+use crate::harness::processes::Program;
+use crate::harness::simulated::Snapshot;
+use std::path::PathBuf;
+use std::process::ExitStatus;
+
+pub(crate) struct Options<'a> {
+    /// The resident memory, in bytes, at which new records and partitions are refused.
+    pub memory: u64,
+    /// The file to which the session is written.
+    pub record: Option<PathBuf>,
+    /// The size of that file, in bytes, at which recording stops.
+    pub record_limit: u64,
+    /// The command that the scenario's `service` step starts.
+    pub program: Option<&'a Program>,
+    /// The random faults, which begin anew with each cluster.
+    pub faults: Option<Generator>,
+    /// Returns whether the server must stop.
+    pub is_cancelled: &'a dyn Fn() -> bool,
+}
+
+/// What the server reports while it runs.
+pub(crate) enum Event<'a> {
+    /// The first cluster is up and accepts clients.
+    Ready(&'a Addresses),
+    Warning(String),
+    /// A cluster has ended, because of a reset or because the server stops.
+    Ended {
+        snapshot: &'a Snapshot,
+        is_reset: bool,
+        /// The random faults that were injected into this cluster.
+        faults: Vec<Fault>,
+    },
+}
+
+/// Why the server has stopped.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Stopped {
+    /// The process has received a signal, or the run was cancelled.
+    Interrupted,
+    /// The foreground command has ended.
+    Command(ExitStatus),
+    /// The run of the service or test is over. Its result is in the history.
+    Service,
+}

@@ -1,0 +1,369 @@
+//! Connects real clients to the simulated network: turns their frames into requests, and what arrives for them into
+//! outputs.
+
+use super::heartbeats::Heartbeats;
+use crate::gateway::security::{Login, Protocol};
+use crate::harness::cluster::{Output, Requested};
+use crate::harness::plan::Setup;
+use bytes::Bytes;
+use kafka::collections::Collect;
+use kafka::error::ErrorCode;
+use kafka::ids::{BrokerId, ConnectionId, NodeId};
+use kafka::messages::sasl_authenticate::{Claim, Progress, SaslAuthenticateRequest};
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::security::ANONYMOUS;
+use kafka::wire::{Address, Pending, Translator};
+use simulator::base::facts::EventId;
+use simulator::engine::kernel::ExternalEvent;
+use simulator::observers::trace::layout::abbreviated;
+use simulator::observers::trace::recorder::Known;
+use simulator::scenarios::run::live::{Observed, Observer};
+use simulator::simulation::World;
+use simulator::simulation::instances::InstanceId;
+use std::collections::{BTreeMap, VecDeque};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+/// The most connections in the simulated network. A connection that its client has closed stays there until the broker
+/// has finished its request, so the limit on real connections does not bound this number.
+const MOST_SIMULATED_CONNECTIONS: usize = 30_000;
+/// The most characters of a `client.id` that a warning quotes.
+const LONGEST_CLIENT_ID: usize = 60;
+
+pub(super) struct Front<'a> {
+    observer: Observer<'a>,
+    /// The outputs of the session that its owner has not taken yet.
+    pub outputs: VecDeque<Output>,
+    protocol: Protocol,
+    translator: Translator,
+    /// The addresses that brokers advertise to each instance, and under `None` to all other clients.
+    listeners: BTreeMap<Option<InstanceId>, BTreeMap<BrokerId, Address>>,
+    /// The instance of each real connection whose first frame is about to arrive.
+    connecting: BTreeMap<u64, InstanceId>,
+    /// The user in the certificate of each real connection whose first frame is about to arrive.
+    certified: BTreeMap<u64, Arc<str>>,
+    /// The simulated connection of each real connection that has sent a frame.
+    simulated: BTreeMap<u64, ConnectionId>,
+    connections: BTreeMap<ConnectionId, Connection>,
+    pub heartbeats: Heartbeats,
+    /// Whether each broker accepts connections, as last reported.
+    listening: BTreeMap<BrokerId, bool>,
+}
+
+struct Connection {
+    real: u64,
+    /// The client's node and the broker's node.
+    ends: (NodeId, NodeId),
+    client_id: Arc<str>,
+    is_logged_in: bool,
+    /// The user of the last SASL token that names one, or else of the certificate.
+    user: Option<Arc<str>>,
+    /// The unanswered frames.
+    calls: VecDeque<Call>,
+    /// The responses that have arrived so far for the requests of the oldest frame in `calls`.
+    responses: Vec<Response>,
+}
+
+enum Call {
+    /// A request frame, with the number of requests that it became.
+    Frame(Pending, usize),
+    /// A SASL token, and whether it can fail only because the client has the wrong user or password.
+    Login { is_mistaken: bool },
+}
+
+impl<'a> Front<'a> {
+    pub fn new(setup: &Setup, observer: Observer<'a>) -> Front<'a> {
+        let mut translator = Translator::new(setup.addresses.clone());
+        translator.set_protocol(setup.protocol().name());
+        Front {
+            observer,
+            outputs: VecDeque::new(),
+            protocol: setup.protocol(),
+            translator,
+            certified: BTreeMap::new(),
+            listeners: [(None, setup.addresses.clone())].into_iter().collect_map(),
+            connecting: BTreeMap::new(),
+            simulated: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            heartbeats: Heartbeats::default(),
+            listening: setup.addresses.keys().map(|broker| (*broker, true)).collect_map(),
+        }
+    }
+
+    /// Sets the ports that brokers advertise to an instance, in the order of the brokers' ids.
+    pub fn set_ports(&mut self, instance: InstanceId, ports: Vec<u16>) {
+        let addresses = ports.into_iter().map(|port| (Ipv4Addr::LOCALHOST.to_string().into(), port));
+        self.listeners.insert(Some(instance), self.listening.keys().copied().zip(addresses).collect_map());
+    }
+
+    pub fn set_memory_full(&mut self, is_full: bool) {
+        self.translator.set_memory_full(is_full);
+    }
+
+    pub fn on_connecting(&mut self, real: u64, instance: InstanceId) {
+        self.connecting.insert(real, instance);
+    }
+
+    pub fn on_certified(&mut self, real: u64, user: Arc<str>) {
+        self.certified.insert(real, user);
+    }
+
+    /// Makes the translator advertise the addresses that `instance` uses.
+    fn advertise_to(&mut self, instance: Option<InstanceId>) {
+        self.translator.set_addresses(self.listeners.get(&instance).unwrap_or(&self.listeners[&None]));
+    }
+
+    pub fn refuse(&mut self, world: &mut World, connection: u64, refusal: String) {
+        world.recorder.say_once(&format!("A connection is closed: {refusal}."));
+        self.close(world, connection);
+        self.outputs.push_back(Output::Close { connection, refusal: Some(refusal) });
+    }
+
+    fn warn(&mut self, world: &mut World, warning: String) {
+        if world.recorder.say_once(&format!("Warning: {warning}.")) {
+            self.outputs.push_back(Output::Warning(warning));
+        }
+    }
+
+    pub fn on_frame(
+        &mut self,
+        world: &mut World,
+        real: u64,
+        broker: BrokerId,
+        frame: Bytes,
+    ) -> Result<(), String> {
+        let node = node_of(world, broker)?;
+        let is_logged_in =
+            self.simulated.get(&real).is_some_and(|known| self.connections[known].is_logged_in);
+        let is_before_login = self.protocol.has_sasl && !is_logged_in;
+        if self.simulated.is_empty() {
+            self.translator.set_controllers(world.nodes.controller_nodes().collect());
+        }
+        self.translator.set_has_zookeeper(world.nodes.has_zookeeper());
+        self.translator.set_before_login(is_before_login);
+        let release = world.nodes.slot(node).era.release;
+        let call = self.translator.decode(broker, release, frame).map_err(|refusal| refusal.to_string())?;
+        let has_other_protocol = match call.api {
+            ApiKey::ApiVersions => false,
+            ApiKey::SaslHandshake => !self.protocol.has_sasl,
+            _ => is_before_login,
+        };
+        if has_other_protocol {
+            self.warn(world, self.protocol.other_than_sasl(&client(&call.client_id)));
+        } else if let Some(warning) = call.warning {
+            self.warn(world, warning);
+        }
+        let simulated = self.connect(world, real, node, &call.client_id)?;
+        self.send(
+            world,
+            simulated,
+            &call.client_id,
+            Call::Frame(call.pending, call.requests.len()),
+            call.requests,
+        );
+        Ok(())
+    }
+
+    pub fn on_login(
+        &mut self,
+        world: &mut World,
+        real: u64,
+        broker: BrokerId,
+        login: Login,
+    ) -> Result<(), String> {
+        let node = node_of(world, broker)?;
+        let Login { header, claim } = login;
+        let release = world.nodes.slot(node).era.release;
+        let version = header.as_ref().map(|(_, version)| *version);
+        if let Some(version) = version.filter(|_| version > ApiKey::SaslAuthenticate.newest_version(release))
+        {
+            return Err(format!("Kafka {release} has no version {version} of SaslAuthenticate"));
+        }
+        let simulated =
+            self.connect(world, real, node, header.as_ref().map_or(&"".into(), |(client_id, _)| client_id))?;
+        if let Claim::Verified(user) | Claim::LongerNonce(user) | Claim::Token { user, .. } = &claim {
+            self.connections.get_mut(&simulated).expect("the connection is open").user = Some(user.clone());
+        }
+        let call = Call::Login { is_mistaken: matches!(claim, Claim::User(_) | Claim::Refused { .. }) };
+        let requests = vec![(version.unwrap_or(0), SaslAuthenticateRequest { claim }.into())];
+        self.send(world, simulated, &self.connections[&simulated].client_id.clone(), call, requests);
+        Ok(())
+    }
+
+    /// Returns the simulated connection of a real one, and opens it for the first frame.
+    fn connect(
+        &mut self,
+        world: &mut World,
+        real: u64,
+        broker: NodeId,
+        client_id: &Arc<str>,
+    ) -> Result<ConnectionId, String> {
+        if let Some(simulated) = self.simulated.get(&real) {
+            return Ok(*simulated);
+        }
+        if world.connections() >= MOST_SIMULATED_CONNECTIONS {
+            return Err(format!("the brokers already have {MOST_SIMULATED_CONNECTIONS} connections"));
+        }
+        let ends = (world.external_node(client_id), broker);
+        let user = self.certified.remove(&real);
+        let simulated = world.connect_external(ends.0, broker, user.clone());
+        self.simulated.insert(real, simulated);
+        if let Some(instance) = self.connecting.remove(&real) {
+            world.instances.on_connected(simulated, instance);
+        }
+        (self.observer)(world, Observed::Opened(simulated));
+        let client_id = Arc::clone(client_id);
+        let calls = VecDeque::new();
+        let responses = Vec::new();
+        self.connections.insert(
+            simulated,
+            Connection { real, ends, client_id, is_logged_in: false, user, calls, responses },
+        );
+        Ok(simulated)
+    }
+
+    /// Sends the requests of a call, each with its version.
+    fn send(
+        &mut self,
+        world: &mut World,
+        simulated: ConnectionId,
+        client_id: &Arc<str>,
+        call: Call,
+        requests: Vec<(i16, Request)>,
+    ) {
+        let connection = self.connections.get_mut(&simulated).expect("both tables have every connection");
+        connection.calls.push_back(call);
+        for (version, request) in requests {
+            (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
+            let acks = if let Request::Produce(produce) = &request { Some(produce.acks) } else { None };
+            self.outputs.push_back(Output::Requested(Requested { api: request.api(), acks }));
+            self.heartbeats.on_request(simulated, connection.ends, &request);
+            world.send_external(simulated, version, request);
+        }
+    }
+
+    pub fn close(&mut self, world: &mut World, real: u64) {
+        self.connecting.remove(&real);
+        self.certified.remove(&real);
+        if let Some(simulated) = self.simulated.remove(&real) {
+            self.connections.remove(&simulated);
+            self.heartbeats.on_client_closed(simulated);
+            world.close_external(simulated);
+        }
+    }
+
+    pub fn on_arrival(&mut self, world: &mut World, event: ExternalEvent) {
+        let (ExternalEvent::Response(simulated, _) | ExternalEvent::Closed(simulated)) = event;
+        self.advertise_to(world.instances.of_connection(simulated));
+        let Some(real) = self.connections.get(&simulated).map(|connection| connection.real) else {
+            return self.heartbeats.on_arrival(&event);
+        };
+        let refusal = match event {
+            ExternalEvent::Closed(_) => None,
+            ExternalEvent::Response(_, response) => match self.on_response(world, simulated, *response) {
+                Ok(()) => return,
+                Err(refusal) => Some(refusal),
+            },
+        };
+        self.close(world, real);
+        self.outputs.push_back(Output::Close { connection: real, refusal });
+    }
+
+    /// Answers the oldest frame of a connection, if `response` is the last one that it has waited for.
+    ///
+    /// # Errors
+    /// Why the connection is closed instead.
+    fn on_response(
+        &mut self,
+        world: &mut World,
+        simulated: ConnectionId,
+        response: Response,
+    ) -> Result<(), String> {
+        (self.observer)(world, Observed::Response { connection: simulated, response: &response });
+        let connection = self.connections.get_mut(&simulated).expect("the connection is open");
+        let last = EventId(world.events() - 1);
+        let known = Known { nodes: &world.nodes, ledger: &world.checks.ledger };
+        world.recorder.on_client_response(last, &response, known);
+        if matches!(connection.calls.front(), Some(Call::Frame(_, requests)) if connection.responses.len() + 1 < *requests)
+        {
+            connection.responses.push(response);
+            return Ok(());
+        }
+        let call = connection.calls.pop_front().expect("a response belongs to a frame");
+        let mut mistake = mistake_in_login(&call, &response);
+        let output = match (call, response) {
+            (Call::Login { .. }, Response::SaslAuthenticate(response)) => {
+                connection.is_logged_in |= matches!(response.outcome, Ok(Progress::LoggedIn(_)));
+                Output::Login { connection: connection.real, outcome: response.outcome }
+            }
+            (Call::Login { .. }, other) => unreachable!("{other:?} is no response to a token"),
+            (Call::Frame(pending, _), response) => {
+                connection.responses.push(response);
+                let pieces = self.translator.encode(pending, std::mem::take(&mut connection.responses));
+                let pieces = pieces.map_err(|refusal| refusal.to_string())?;
+                for error in self.translator.last_errors() {
+                    world.recorder.on_client_error(last, connection.ends, *error, known);
+                }
+                let has_authorizer = world
+                    .nodes
+                    .broker(connection.ends.1)
+                    .is_some_and(|it| it.security_config().has_authorizer);
+                let mut errors =
+                    self.translator.last_errors().iter().map(|(api, code)| (api, code.newest_name()));
+                if let Some((api, error)) =
+                    errors.find(|(_, name)| has_authorizer && name.ends_with("_AUTHORIZATION_FAILED"))
+                {
+                    let user = connection.user.as_deref().unwrap_or(ANONYMOUS);
+                    mistake = Some(format!("has the user {user}, and gets {error} for {api}"));
+                }
+                Output::Response { connection: connection.real, pieces }
+            }
+        };
+        if let Some(what) = mistake {
+            let warning = format!("{} {what}", client(&connection.client_id));
+            self.warn(world, warning);
+        }
+        self.outputs.push_back(output);
+        Ok(())
+    }
+
+    pub fn report_ports(&mut self, world: &World) {
+        for (broker, node) in world.nodes.broker_nodes().take(self.listening.len()) {
+            let accepts = !world.refuses_clients(node);
+            if self.listening.insert(broker, accepts) != Some(accepts) {
+                self.outputs.push_back(Output::Listening { broker, accepts });
+            }
+        }
+    }
+}
+
+fn node_of(world: &World, broker: BrokerId) -> Result<NodeId, String> {
+    world.nodes.broker_node(broker).ok_or_else(|| format!("there is no broker {broker}"))
+}
+
+/// Names a client in a warning.
+fn client(client_id: &str) -> String {
+    format!("the client `{}`", abbreviated(client_id, LONGEST_CLIENT_ID))
+}
+
+/// Returns what is wrong with the settings of a client whose login gets this response, as the predicate of a sentence.
+fn mistake_in_login(call: &Call, response: &Response) -> Option<String> {
+    match (call, response) {
+        (Call::Login { is_mistaken: true }, Response::SaslAuthenticate(response)) => {
+            let error = response
+                .outcome
+                .as_ref()
+                .err()
+                .filter(|error| error.code == ErrorCode::SASL_AUTHENTICATION_FAILED);
+            error.map(|_| "cannot log in: its user is unknown, or its password is wrong".to_owned())
+        }
+        (_, Response::SaslHandshake(response)) if response.error == ErrorCode::UNSUPPORTED_SASL_MECHANISM => {
+            Some(format!(
+                "uses a SASL mechanism that is not enabled. Set sasl.mechanism to one of {} in the client, or add its \
+             mechanism with `--set sasl.enabled.mechanisms=…`",
+                response.mechanisms.join(", ")
+            ))
+        }
+        _ => None,
+    }
+}

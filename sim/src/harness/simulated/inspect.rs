@@ -1,0 +1,141 @@
+//! Reads the health of the cluster, and the logs and offsets of a service, from the brokers' memory and disks.
+
+use crate::harness::cluster::{Health, ServerHealth};
+use crate::harness::history::{Entry, Log, Logs};
+use crate::harness::plan::ServicePlan;
+use kafka::collections::Collect;
+use kafka::group::metadata::{Group, GroupState};
+use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
+use simulator::base::nodes::Process;
+use simulator::observers::checkers::external::{RecordId, log_records};
+use simulator::scenarios::observe::ClusterView;
+use simulator::simulation::World;
+use std::sync::Arc;
+
+pub(super) fn health(world: &World) -> Health {
+    let nodes = &world.nodes;
+    let mut servers = Vec::new();
+    for node in (0..nodes.slots.len() as u16).map(NodeId) {
+        let slot = nodes.slot(node);
+        let is_server = match &*slot.process {
+            Process::ZooKeeper(_) => nodes.has_zookeeper(),
+            // A broker that a later step adds has not started yet.
+            Process::Broker(_) | Process::Controller(_) => slot.life > 0,
+            _ => false,
+        };
+        if is_server {
+            servers.push(ServerHealth {
+                name: nodes.name(node).to_owned(),
+                status: slot.status,
+                has_zookeeper_session: nodes.has_zookeeper()
+                    && nodes.broker_nodes().any(|(_, broker)| broker == node),
+            });
+        }
+    }
+    let is_in_sync = nodes.active_controller().is_some()
+        && nodes.brokers().all(|(_, broker)| broker.is_serving())
+        && nodes.control_plane().partitions().iter().all(|partition| is_complete(*partition, world));
+    Health { servers, is_in_sync }
+}
+
+/// Returns whether a partition has a leader, and all its replicas exist and are in the ISR.
+fn is_complete(partition: TopicPartition, world: &World) -> bool {
+    let view = ClusterView(world);
+    let is_in_sync = |broker: &BrokerId| {
+        let replica = world.nodes.broker_node(*broker).and_then(|node| view.replica(node, partition));
+        replica.is_some() && view.state(partition).is_some_and(|(state, _)| state.isr.contains(broker))
+    };
+    view.leader(partition).is_some() && view.assigned(partition).iter().all(is_in_sync)
+}
+
+/// Returns the partitions of a topic in their order.
+fn partitions(topic: Topic, world: &World) -> impl Iterator<Item = TopicPartition> {
+    let all = (0..i32::MAX).map(move |partition| TopicPartition { topic, partition });
+    all.take_while(|partition| !ClusterView(world).assigned(*partition).is_empty())
+}
+
+/// Returns the groups that have committed an offset, as their coordinators know them.
+fn committing_groups(world: &World) -> Vec<&Group> {
+    let known = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
+    let names = known.map(|group| &*group.name).collect_set();
+    let current = names.into_iter().filter_map(|name| ClusterView(world).group(name));
+    current.map(|(_, group)| group).filter(|group| !group.offsets.is_empty()).collect()
+}
+
+/// Returns the groups that have committed an offset, and are in a rebalance.
+pub(super) fn rebalancing_groups(world: &World) -> Vec<Arc<str>> {
+    let is_rebalancing = |name: &Arc<str>| {
+        let state = ClusterView(world).group_view(name).map(|(_, group)| group.state());
+        matches!(state, Some(GroupState::PreparingRebalance | GroupState::CompletingRebalance))
+    };
+    committing_groups(world).into_iter().map(|group| group.name.clone()).filter(is_rebalancing).collect()
+}
+
+/// Returns the sum of the high watermarks of the output, and of the positions of all consumers.
+pub(super) fn progress(service: &ServicePlan, world: &World) -> i128 {
+    let mut offsets: Vec<Offset> = world.checks.shared_partitions().map(|(_, start)| start).collect();
+    for partition in service.outputs().flat_map(|topic| partitions(topic, world)) {
+        if let Some((_, leader)) = ClusterView(world).leader_replica(partition) {
+            offsets.push(leader.high_watermark);
+        }
+    }
+    let groups = committing_groups(world);
+    for group in &groups {
+        offsets.extend(group.offsets.values().map(|stored| stored.committed.offset));
+    }
+    // The fetch offsets of a service that keeps crashing change without progress, so commits take precedence.
+    if groups.is_empty() {
+        for topic in &service.fed {
+            offsets.extend(
+                partitions(*topic, world).filter_map(|partition| world.instances.fetch_offset(partition)),
+            );
+        }
+    }
+    offsets.into_iter().map(|offset| i128::from(offset.0)).sum()
+}
+
+pub(super) fn logs(service: &ServicePlan, world: &World) -> Logs {
+    let mut logs = Logs::default();
+    for topic in service.inputs().into_iter().chain(service.outputs()) {
+        logs.topics.entry(topic).or_insert_with(|| read(topic, &service.record_id, world));
+    }
+    let shares = world.checks.share_accounts(&world.nodes);
+    for topic in service.inputs() {
+        let mut groups = committing_groups(world);
+        groups.retain(|group| group.offsets.keys().any(|partition| partition.topic == topic));
+        logs.has_commits |= !groups.is_empty() || shares.iter().any(|share| share.partition.topic == topic);
+        for partition in partitions(topic, world) {
+            let committed = groups.iter().map(|group| Some(group.offsets.get(&partition)?.committed.offset));
+            let shared = shares
+                .iter()
+                .filter(|share| share.partition == partition)
+                .map(|share| Some(share.finished_below()));
+            // A group without a commit for this partition gives `None`, which is the lowest.
+            let lowest = committed.chain(shared).min().unwrap_or(world.instances.fetch_offset(partition));
+            logs.positions.insert(partition, lowest.unwrap_or(Offset::ZERO));
+        }
+    }
+    logs
+}
+
+/// # Errors
+/// Why the topic cannot be read now.
+fn read(topic: Topic, record_id: &RecordId, world: &World) -> Result<Log, String> {
+    let view = ClusterView(world);
+    let mut log = Log::default();
+    for partition in partitions(topic, world) {
+        let (node, leader) =
+            view.leader_replica(partition).ok_or_else(|| format!("{partition} has no leader"))?;
+        let batches = view.batches_on_disk(node, partition);
+        log.has_deleted |= leader.log.start_offset() > Offset::ZERO;
+        log.batches
+            .extend(batches.iter().map(|batch| ((partition, batch.header.base_offset), batch.header.crc)));
+        log.entries.extend(log_records(&batches, leader.high_watermark).map(|(record, state)| Entry {
+            id: record_id.read(&record),
+            place: (partition, record.offset),
+            state,
+            timestamp: record.timestamp.0,
+        }));
+    }
+    Ok(log)
+}

@@ -1,0 +1,134 @@
+//! A session as the [`Cluster`] of a run.
+
+use super::journal::Tap;
+use super::page::Beginning;
+use super::record::{Recorder, Writer};
+use super::session::Session;
+use super::snapshot::Snapshot;
+use super::{audit, inspect, state, story};
+use crate::gateway::control::{Answer, Caller, Query};
+use crate::harness::checks::Verdict;
+use crate::harness::cluster::{Activity, Cluster, Health, Input, Output};
+use crate::harness::history::Logs;
+use crate::harness::plan::{ServicePlan, Setup};
+use crate::host::Clock;
+use kafka::time::Time;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
+
+pub(crate) struct Simulated<'a> {
+    session: Session<'a>,
+    recorder: Option<Recorder<'a>>,
+    beginning: Beginning,
+}
+
+impl<'a> Simulated<'a> {
+    /// Starts the cluster of `setup`, whose validated scenario is `ready`, and appends its session to `writer`.
+    /// `memory` is the limit of the server in bytes.
+    ///
+    /// # Errors
+    /// If the cluster does not start.
+    pub fn start(
+        setup: &Setup,
+        ready: &'a ValidScenario,
+        writer: Option<&'a mut Writer>,
+        memory: u64,
+    ) -> Result<Simulated<'a>, Problem> {
+        Ok(Simulated {
+            recorder: writer.map(|writer| Recorder::begin(writer, setup)),
+            session: Session::start(setup, ready, &|_| (), &|_, _| ())?,
+            beginning: Beginning::new(setup, memory),
+        })
+    }
+
+    pub fn finish(self) -> Snapshot {
+        let snapshot = self.session.finish();
+        if let Some(recorder) = self.recorder {
+            recorder.end(snapshot.result.hash);
+        }
+        snapshot
+    }
+}
+
+impl Cluster for Simulated<'_> {
+    fn now(&self) -> Time {
+        self.session.now()
+    }
+
+    fn due(&self) -> Time {
+        self.session.due()
+    }
+
+    fn advance(&mut self, until: Time) {
+        self.session.advance(until);
+        self.beginning.reach(self.session.now());
+    }
+
+    fn apply(&mut self, input: Input) {
+        let now = self.session.now();
+        if let Some(recorder) = &mut self.recorder {
+            recorder.on_input(now, &input);
+        }
+        self.beginning.add(now, &input);
+        self.session.apply(input);
+    }
+
+    fn next_output(&mut self) -> Option<Output> {
+        let output = self.session.next_output();
+        let Some(recorder) = &mut self.recorder else { return output };
+        let Some(output) = output else {
+            recorder.checkpoint(self.session.world());
+            return recorder.writer.take_warning().map(Output::Warning);
+        };
+        recorder.on_output(&output);
+        Some(output)
+    }
+
+    fn answer(&self, query: Query, caller: Caller, clock: Clock) {
+        let session = &self.session;
+        let answer = match query {
+            Query::State => Answer::json(&state::of(session.world())),
+            Query::Verdict => Answer::json(&Verdict::of(&session.snapshot().history())),
+            Query::Story => Answer::of("text/plain; charset=utf-8", story::story(&session.snapshot(), false)),
+            Query::View => return self.beginning.send_page(caller, clock),
+        };
+        answer.send(caller);
+    }
+
+    fn activity(&self) -> Activity<'_> {
+        let run = &self.session.run;
+        let instances = &run.world().instances;
+        Activity {
+            file_steps_ended: run.file_steps_ended(),
+            feed_ends: run.feed().map(|feed| feed.ends()),
+            is_feed_written: run.feed().is_some_and(|feed| feed.is_done()),
+            incidents: &run.world().incidents,
+            has_started: !instances.is_empty(),
+            has_connected: instances.first_request.is_some(),
+            is_starting: instances.unconnected().next().is_some(),
+            faults_end: self.session.supervision.faults_end(),
+        }
+    }
+
+    fn health(&self) -> Health {
+        inspect::health(self.session.world())
+    }
+
+    fn progress(&self, service: &ServicePlan) -> i128 {
+        inspect::progress(service, self.session.world())
+    }
+
+    fn logs(&self, service: &ServicePlan) -> Logs {
+        inspect::logs(service, self.session.world())
+    }
+
+    fn has_half_open_request(&self) -> bool {
+        self.session.world().has_half_open_request()
+    }
+
+    fn has_unavailable_records(&self) -> bool {
+        // An audit reads all logs, so the cheaper condition comes first.
+        state::has_offline_partition(self.session.world())
+            && audit::of(&self.session.run.result()).records.unavailable > 0
+    }
+}

@@ -1,0 +1,65 @@
+//! The [`Recording`] of a simulated cluster, which answers each question with a replay.
+
+use super::file::{Ending, SessionFile};
+use super::journal::Journal;
+use super::lift::lift;
+use super::traffic;
+use crate::harness::cluster::Input;
+use crate::harness::history::Recording;
+use crate::harness::history::traffic::{Followed, Traffic};
+use kafka::time::Time;
+use simulator::observers::checkers::external::Report;
+use simulator::scenarios::run::RunResult;
+use simulator::search::why::causes::causes;
+use simulator::search::why::failure::Failure;
+use std::path::PathBuf;
+
+impl Recording for Journal {
+    fn traffic(&self, followed: &Followed) -> Option<Traffic> {
+        traffic::collect(self, followed)
+    }
+
+    fn reports(&self) -> Vec<(Time, Report)> {
+        let reports = self.inputs.iter().filter_map(|(at, input)| match input {
+            Input::Report { json } => Some((*at, Report::parse(json).ok()?)),
+            _ => None,
+        });
+        reports.collect()
+    }
+
+    fn known_causes(&self, failure: &Failure) -> Vec<String> {
+        // Recorded requests cannot react to a changed cluster, so causes are searched in a scenario.
+        let Ok(case) = lift(self, failure) else { return Vec::new() };
+        let names = |result: &RunResult| Failure::all(result).iter().map(Failure::name).collect();
+        let attribution = causes(&case, &[failure.name()], &names);
+        attribution.causes().iter().map(|cause| format!("{} ({})", cause.name(), cause.source())).collect()
+    }
+}
+
+/// One cluster in a session file, which is read when it is needed.
+pub(crate) struct InFile {
+    pub path: PathBuf,
+    /// The index of the cluster.
+    pub cluster: usize,
+}
+
+impl InFile {
+    fn journal(&self) -> Option<Journal> {
+        let recorded = SessionFile::read(&self.path).ok()?.clusters.into_iter().nth(self.cluster)?;
+        matches!(recorded.ending, Ending::Complete(_)).then_some(recorded.journal)
+    }
+}
+
+impl Recording for InFile {
+    fn traffic(&self, followed: &Followed) -> Option<Traffic> {
+        self.journal()?.traffic(followed)
+    }
+
+    fn reports(&self) -> Vec<(Time, Report)> {
+        self.journal().map_or(Vec::new(), |journal| journal.reports())
+    }
+
+    fn known_causes(&self, failure: &Failure) -> Vec<String> {
+        self.journal().map_or(Vec::new(), |journal| journal.known_causes(failure))
+    }
+}

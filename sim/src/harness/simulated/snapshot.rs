@@ -1,0 +1,54 @@
+//! The state of a session at its end, and the history that follows from it.
+
+use super::{audit, inspect};
+use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
+use crate::harness::plan::ServicePlan;
+use simulator::scenarios::file::DeclaredLoss;
+use simulator::scenarios::run::RunResult;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::why::failure::Failure;
+
+/// The property that an application violates if its group commits past a record that it has not processed.
+pub(super) const AT_LEAST_ONCE: &str = "at-least-once";
+
+/// The scenario of a session, and the result that the session would have if it ended now.
+pub(crate) struct Snapshot {
+    pub ready: ValidScenario,
+    pub result: RunResult,
+    pub(super) ending: Option<Ending>,
+}
+
+impl Snapshot {
+    /// Returns the history of the session. Only the session's owner can add its random faults and its recording.
+    pub fn history(&self) -> ClusterHistory {
+        let RunResult { world, era, hash, ended, .. } = &self.result;
+        ClusterHistory {
+            era: era.clone(),
+            hash: *hash,
+            ended: *ended,
+            audit: audit::of(&self.result),
+            kafka_failures: Failure::all(&self.result).into_iter().filter(is_of_kafka).collect(),
+            service: ServicePlan::of(&self.ready).map(|plan| ServiceHistory {
+                logs: inspect::logs(&plan, world),
+                plan,
+                ending: self.ending,
+                rebalancing: inspect::rebalancing_groups(world),
+            }),
+            incidents: world.incidents.clone(),
+            faults: Vec::new(),
+            missed_faults: world.request_faults.never_applied() as u64,
+            recording: None,
+        }
+    }
+}
+
+/// Returns false for a failure that is the result of the application or of its settings.
+fn is_of_kafka(failure: &Failure) -> bool {
+    match failure {
+        Failure::Violates(property) => *property != AT_LEAST_ONCE,
+        Failure::Loses(DeclaredLoss::PowerLoss) => true,
+        Failure::Loses(DeclaredLoss::AcksNone | DeclaredLoss::AcksLeader | DeclaredLoss::UncleanElection) => {
+            false
+        }
+    }
+}

@@ -1,0 +1,329 @@
+//! Collects the [`Traffic`] of one record during a replay.
+
+use super::fault_spans::Faults;
+use super::journal::Journal;
+use crate::harness::cluster::{Input, ServiceEvent};
+use crate::harness::history::Place;
+use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Stall, StoredOffset, Traffic};
+use kafka::ids::{ConnectionId, Offset, TopicPartition};
+use kafka::log::records::TRANSACTIONAL;
+use kafka::messages::fetch::{FetchResponse, IsolationLevel};
+use kafka::messages::produce::ProduceRequest;
+use kafka::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+use kafka::messages::share_fetch::ShareFetchResponse;
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::share::{AcknowledgeType, TopicIdPartition};
+use simulator::observers::checkers::external::RecordId;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::run::live::Observed;
+use simulator::simulation::World;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Returns `None` if the session cannot be replayed, or its records have no ids.
+pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic> {
+    let mut collector = Collector {
+        record_id: journal.setup.record_id.as_ref()?,
+        traffic: Traffic { followed: followed.clone(), ..Traffic::default() },
+        faults: Faults::default(),
+        connections: BTreeMap::new(),
+        has_fetched_beyond: false,
+        groups: BTreeMap::new(),
+    };
+    let end = journal.replay_observed(&mut |world, observed| collector.observe(world, observed)).ok()?;
+    let mut traffic = Traffic { faults: collector.faults.into_spans(), ..collector.traffic };
+    if let Some((partition, Offset(offset))) = followed.place {
+        let world = &end.result.world;
+        for account in world.checks.share_accounts(&world.nodes) {
+            if account.partition == partition
+                && let Some(entry) = account.of(offset..offset + 1).first()
+            {
+                traffic.shares.push((account.group.clone(), entry.clone()));
+            }
+        }
+    }
+    for (at, input) in &journal.inputs {
+        if let Input::Service(ServiceEvent::Stalls { instance, millis }) = input {
+            traffic.stalls.push(Stall { at: *at, instance: *instance, millis: *millis });
+        }
+    }
+    Some(traffic)
+}
+
+struct Collector<'a> {
+    record_id: &'a RecordId,
+    traffic: Traffic,
+    faults: Faults,
+    connections: BTreeMap<ConnectionId, Connection>,
+    has_fetched_beyond: bool,
+    /// The groups that have asked to commit an offset of the record's partition, each with its last stored offset.
+    groups: BTreeMap<Arc<str>, Option<Offset>>,
+}
+
+#[derive(Default)]
+struct Connection {
+    unanswered: VecDeque<Unanswered>,
+    /// The offset from which the connection last asked to fetch the record's partition.
+    position: Option<Offset>,
+}
+
+/// A request whose response has not arrived yet.
+struct Unanswered {
+    client_id: Arc<str>,
+    /// The positions of its entries in [`Traffic::exchanges`].
+    exchanges: Range<usize>,
+    isolation: Option<IsolationLevel>,
+}
+
+impl Collector<'_> {
+    fn observe(&mut self, world: &World, observed: Observed<'_>) {
+        match observed {
+            Observed::Request { connection, client_id, request } => {
+                self.on_request(world, connection, client_id, request)
+            }
+            Observed::Response { connection, response } => self.on_response(world, connection, response),
+            Observed::Opened(connection) => {
+                self.connections.insert(connection, Connection::default());
+            }
+            Observed::Event => {
+                self.faults.on_event(world);
+                self.note_stored_offsets(world);
+            }
+            Observed::Step(step) | Observed::Triggered(step) => self.faults.on_step(world, step),
+            Observed::Skip { until } => self.faults.on_skip(world.now(), until),
+        }
+    }
+
+    fn connection(&mut self, id: ConnectionId) -> &mut Connection {
+        self.connections.get_mut(&id).expect("the connection was opened")
+    }
+
+    fn on_request(
+        &mut self,
+        world: &World,
+        connection: ConnectionId,
+        client_id: &Arc<str>,
+        request: &Request,
+    ) {
+        let all = match request {
+            Request::Produce(produce) => self.writes(produce),
+            Request::EndTxn(end) => vec![About::Ended { producer: end.producer.0, is_commit: end.committed }],
+            Request::InitProducerId(init) if init.transactional_id.is_some() => vec![About::Initialized],
+            _ => Vec::from_iter(self.of_consumer(world, connection, request)),
+        };
+        let first = self.traffic.exchanges.len();
+        for about in all {
+            self.traffic.exchanges.push(Exchange {
+                at: world.now(),
+                instance: world.instances.of_connection(connection),
+                client_id: client_id.clone(),
+                transactional_id: transactional_id(request).cloned(),
+                api: request.api(),
+                // Such a request shows the consumer's position, whatever its response is.
+                result: matches!(about, About::FetchedBeyond(_)).then_some(Ok(())),
+                about,
+            });
+        }
+        let exchanges = first..self.traffic.exchanges.len();
+        let isolation = request.as_fetch().map(|fetch| fetch.isolation);
+        self.connection(connection).unanswered.push_back(Unanswered {
+            client_id: client_id.clone(),
+            exchanges,
+            isolation,
+        });
+    }
+
+    /// Returns an entry for each followed id in a Produce request.
+    fn writes(&self, produce: &ProduceRequest) -> Vec<About> {
+        let followed = &self.traffic.followed;
+        let mut all = Vec::new();
+        for (partition, records) in &produce.partitions {
+            for batch in records.entries() {
+                let header = &batch.header;
+                let is_idempotent = header.magic >= 2 && header.producer_id >= 0;
+                let ids =
+                    batch.records().map_while(Result::ok).filter_map(|record| self.record_id.read(&record));
+                let ids: Vec<Box<str>> =
+                    ids.filter(|id| *id == followed.id || followed.others.contains(id)).collect();
+                for id in &ids {
+                    all.push(About::Produced(Produced {
+                        id: id.clone(),
+                        is_repeated: ids.iter().filter(|other| *other == id).count() > 1,
+                        partition: *partition,
+                        crc: header.crc,
+                        acks: produce.acks,
+                        producer: is_idempotent.then_some(header.producer_id),
+                        is_transactional: is_idempotent && header.attributes & TRANSACTIONAL != 0,
+                        base_offset: None,
+                    }));
+                }
+            }
+        }
+        all
+    }
+
+    /// Returns what a request of a consumer has to do with the record.
+    fn of_consumer(&mut self, world: &World, connection: ConnectionId, request: &Request) -> Option<About> {
+        let place @ (partition, offset) = self.traffic.followed.place?;
+        let (group, generation, offsets, producer) = match request {
+            Request::OffsetCommit(commit) => (&commit.group, commit.generation, &commit.partitions, None),
+            Request::TxnOffsetCommit(commit) => {
+                (&commit.group.group, commit.group.generation, &commit.partitions, Some(commit.producer.0))
+            }
+            Request::ShareFetch(fetch) => return acknowledged(&fetch.session, place, world),
+            Request::ShareAcknowledge(session) => return acknowledged(session, place, world),
+            _ => {
+                let from = request
+                    .as_fetch()?
+                    .partitions
+                    .iter()
+                    .find(|one| one.partition == partition)?
+                    .fetch_offset;
+                self.connection(connection).position = Some(from);
+                if from <= offset || self.has_fetched_beyond {
+                    return None;
+                }
+                self.has_fetched_beyond = true;
+                return Some(About::FetchedBeyond(from));
+            }
+        };
+        let own = offsets.iter().find(|one| one.partition == partition)?;
+        self.groups.entry(group.clone()).or_default();
+        Some(About::Committed {
+            group: group.clone(),
+            offset: own.offset,
+            producer,
+            has_generation: generation >= 0,
+        })
+    }
+
+    fn on_response(&mut self, world: &World, connection: ConnectionId, response: &Response) {
+        let request = self.connection(connection).unanswered.pop_front().expect("a response has a request");
+        let place = self.traffic.followed.place;
+        for exchange in &mut self.traffic.exchanges[request.exchanges] {
+            add_result(exchange, response, place.map(|(partition, _)| partition), world);
+        }
+        let Some(place) = place else { return };
+        let (api, about) = match (response, request.isolation) {
+            (Response::ShareFetch(fetch), _) => (ApiKey::ShareFetch, acquired(fetch, place, world)),
+            (Response::Fetch(fetch), Some(isolation)) => {
+                (ApiKey::Fetch, self.fetched(fetch, isolation, connection, world))
+            }
+            _ => return,
+        };
+        if let Some(about) = about {
+            self.traffic.exchanges.push(Exchange {
+                at: world.now(),
+                instance: world.instances.of_connection(connection),
+                client_id: request.client_id,
+                transactional_id: None,
+                api,
+                about,
+                result: Some(Ok(())),
+            });
+        }
+    }
+
+    /// Returns the entry for a Fetch response, if it has the record.
+    fn fetched(
+        &self,
+        response: &FetchResponse,
+        isolation: IsolationLevel,
+        connection: ConnectionId,
+        world: &World,
+    ) -> Option<About> {
+        let (partition, offset) = self.traffic.followed.place?;
+        let batches = &response.partitions.iter().find(|one| one.partition == partition)?.records;
+        // The first batch may begin before the requested offset, and the consumer skips those records.
+        let first = batches
+            .first()?
+            .header
+            .base_offset
+            .max(self.connections[&connection].position.unwrap_or(Offset::ZERO));
+        let last = Offset(batches.last()?.header.next_offset().0 - 1);
+        if !(first..=last).contains(&offset) {
+            return None;
+        }
+        let was_committed = self.groups.keys().any(|group| stored(group, partition, world) > Some(offset));
+        Some(About::Fetched { first, last, isolation, was_committed })
+    }
+
+    fn note_stored_offsets(&mut self, world: &World) {
+        let Some((partition, _)) = self.traffic.followed.place else { return };
+        for (name, last) in &mut self.groups {
+            // A group has no offset while its coordinator moves, which is no change.
+            let Some(now) = stored(name, partition, world).filter(|now| Some(*now) != *last) else {
+                continue;
+            };
+            *last = Some(now);
+            let request = self.traffic.exchanges.iter().rposition(|exchange| {
+                let About::Committed { group, offset, .. } = &exchange.about else { return false };
+                group == name && *offset == now && !matches!(exchange.result, Some(Err(_)))
+            });
+            self.traffic.stored.push(StoredOffset {
+                at: world.now(),
+                group: name.clone(),
+                offset: now,
+                request,
+            });
+        }
+    }
+}
+
+fn transactional_id(request: &Request) -> Option<&Arc<str>> {
+    match request {
+        Request::Produce(produce) => produce.transactional_id.as_ref(),
+        Request::InitProducerId(init) => init.transactional_id.as_ref(),
+        Request::TxnOffsetCommit(commit) => Some(&commit.transactional_id),
+        Request::EndTxn(end) => Some(&end.transactional_id),
+        _ => None,
+    }
+}
+
+/// Completes an exchange with its response. `input` is the partition of the record.
+fn add_result(exchange: &mut Exchange, response: &Response, input: Option<TopicPartition>, world: &World) {
+    let result_for = |partition| Some(response.first_error(partition).map_or(Ok(()), Err));
+    let confirmed = |session: &ShareAcknowledgeResponse| {
+        let own = input.and_then(|input| session.results.get(&shared(input, world)?).copied());
+        session.error.map(Err).or(own)
+    };
+    exchange.result = match (&mut exchange.about, response) {
+        (About::FetchedBeyond(_), _) => return,
+        (_, Response::ShareFetch(fetch)) => confirmed(&fetch.session),
+        (_, Response::ShareAcknowledge(session)) => confirmed(session),
+        (About::Produced(produced), Response::Produce(produce)) => {
+            let own = produce.partitions.iter().find(|one| one.partition == produced.partition);
+            produced.base_offset = own.and_then(|one| one.result.ok());
+            result_for(Some(produced.partition))
+        }
+        _ => result_for(input),
+    };
+}
+
+fn acknowledged(
+    request: &ShareAcknowledgeRequest,
+    (partition, offset): Place,
+    world: &World,
+) -> Option<About> {
+    let batches = request.acknowledgements.get(&shared(partition, world)?)?;
+    let kind = batches.iter().find_map(|batch| batch.type_of(offset.0))?;
+    (kind != AcknowledgeType::Renew).then_some(About::Acknowledged(kind))
+}
+
+fn acquired(response: &ShareFetchResponse, (partition, offset): Place, world: &World) -> Option<About> {
+    let records = response.fetched.get(&shared(partition, world)?)?.as_ref().ok()?;
+    let acquired = records.acquired.iter().find(|acquired| acquired.offsets.contains(&offset.0))?;
+    Some(About::Acquired(acquired.count))
+}
+
+/// Returns a group's committed offset, as its coordinator knows it.
+fn stored(group: &str, partition: TopicPartition, world: &World) -> Option<Offset> {
+    let (_, group) = ClusterView(world).group(group)?;
+    Some(group.offsets.get(&partition)?.committed.offset)
+}
+
+/// Returns a partition as the requests of share groups name it.
+fn shared(TopicPartition { topic, partition }: TopicPartition, world: &World) -> Option<TopicIdPartition> {
+    Some((world.nodes.control_plane().topic_id(topic)?, partition))
+}

@@ -1,0 +1,162 @@
+//! What every host can do, and what it reports.
+
+use bytes::Bytes;
+use std::fs::File;
+use std::io;
+use std::net::SocketAddr;
+use std::process::{Command, ExitStatus};
+use std::task::Waker;
+use std::time::Duration;
+
+/// The number of a connection. A host never uses one twice.
+pub(crate) type ConnectionId = u64;
+
+/// A command that a host has started, with all its descendants. A host never uses an id twice.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct ProcessId(pub(super) u64);
+
+/// The clock that the user's program sees.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, clap::ValueEnum, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Clock {
+    /// The seed determines the run, and time jumps while the program waits.
+    Virtual,
+    /// The program runs as it would anywhere else.
+    Real,
+}
+
+/// What determines a run in virtual time, besides the programs and their files.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct VirtualTime {
+    pub seed: u64,
+    /// Whether threads and processes are sometimes late, as on a busy machine.
+    pub has_stalls: bool,
+}
+
+/// Something that may prevent an exact repeat of a run in virtual time.
+#[derive(Clone, Debug)]
+pub(crate) struct Caveat {
+    pub text: String,
+    /// Whether most programs repeat in spite of it.
+    pub is_minor: bool,
+}
+
+/// A signal for a process and all its descendants.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Signal {
+    /// SIGKILL. The host reports no exit afterwards.
+    Kill,
+    /// SIGTERM.
+    Terminate,
+    /// SIGSTOP.
+    Pause,
+    /// SIGCONT.
+    Resume,
+}
+
+/// How a process has ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Exit {
+    Code(i32),
+    Signal(i32),
+}
+
+/// Something that a program or the user has done.
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// A program has connected to an address of [`Host::listen`]. Only a host in virtual time knows its process.
+    Connected {
+        connection: ConnectionId,
+        address: SocketAddr,
+        process: Option<ProcessId>,
+    },
+    Received(ConnectionId, Bytes),
+    /// The program has closed a connection, at least for sending.
+    InputEnded(ConnectionId),
+    /// [`Host::is_congested`] has become false for a connection.
+    Drained(ConnectionId),
+    Process(ProcessId, ProcessEvent),
+    Stop(Stop),
+}
+
+/// Something that has happened to a process. A host in real time reports only exits.
+#[derive(Debug)]
+pub(crate) enum ProcessEvent {
+    /// The process has exited, and its descendants were killed.
+    Exited(Exit),
+    Printed(Vec<u8>),
+    /// No thread of the process runs for this time, from now on.
+    Stalled(Duration),
+    /// One thread has woken up late.
+    ThreadLate {
+        thread: String,
+        by: Duration,
+    },
+}
+
+/// Why the owner of a host must stop.
+#[derive(Debug)]
+pub(crate) enum Stop {
+    /// This process has received a signal, or the result of the run is no longer needed.
+    Interrupted,
+    /// The foreground command has ended, or could not be started.
+    Command(io::Result<ExitStatus>),
+}
+
+/// A machine that runs programs. A call for a connection or a process that has ended does nothing, because its end may
+/// not have been reported yet.
+pub(crate) trait Host {
+    fn clock(&self) -> Clock;
+
+    /// Returns the time since the host was created.
+    fn now(&self) -> Duration;
+
+    /// Returns the date that the programs see, in milliseconds since 1970.
+    fn date(&self) -> i64;
+
+    /// Lets the programs run until there is an event, or until [`Host::now`] reaches `until`. In real time, the wait
+    /// can also end early without an event.
+    fn wait(&mut self, until: Duration) -> Option<Event>;
+
+    /// Returns the means by which another thread ends a wait early.
+    fn waker(&self) -> Waker {
+        Waker::noop().clone()
+    }
+
+    /// Accepts connections on an address, and returns it. In real time, port 0 selects a free port.
+    fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr>;
+
+    /// Sets whether an address of [`Host::listen`] accepts connections or refuses them.
+    fn set_accepting(&mut self, address: SocketAddr, accepts: bool);
+
+    fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>);
+
+    /// Returns whether no more should be sent, because the program has not read what was sent before.
+    fn is_congested(&self, _: ConnectionId) -> bool {
+        false
+    }
+
+    /// Sets whether bytes are taken from a connection. Otherwise the program's writes wait once its socket is full.
+    fn set_reading(&mut self, connection: ConnectionId, is_read: bool);
+
+    /// Closes a connection. What the program does not read promptly is lost.
+    fn close(&mut self, connection: ConnectionId);
+
+    /// Closes a connection when the program has taken all that was sent.
+    fn close_when_sent(&mut self, connection: ConnectionId);
+
+    /// Starts a command. Without a file for its `output`, it shares that of this process, which needs real time.
+    fn spawn(&mut self, command: Command, output: Option<File>) -> io::Result<ProcessId>;
+
+    fn signal(&mut self, process: ProcessId, signal: Signal);
+
+    /// Returns since when all threads of all programs wait without a timeout, if the host can tell.
+    fn stuck_since(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Returns what has happened so far that may prevent an exact repeat.
+    fn caveats(&self) -> Vec<Caveat> {
+        Vec::new()
+    }
+}

@@ -1,0 +1,18 @@
+//! The machine on which the user's programs run: its clock, its processes, and the bytes of their connections.
+//!
+//! `interface` has the trait [`Host`]. `real` implements it in real time, and `supervised` in virtual time. This part
+//! knows nothing about Kafka or the simulator.
+
+#![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
+
+pub(crate) mod foreground;
+mod interface;
+pub(crate) mod memory;
+pub(crate) mod real;
+pub(crate) mod signals;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "unsupported.rs")]
+pub(crate) mod supervised;
+
+pub(crate) use interface::{
+    Caveat, Clock, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Stop, VirtualTime,
+};

@@ -1,0 +1,195 @@
+//! A [`Host`] in virtual time: the programs run under a supervisor, and only during [`Host::wait`].
+//!
+//! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
+
+use super::interface::{
+    Caveat, Clock, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, VirtualTime,
+};
+use bytes::Bytes;
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::process::Command;
+use std::time::Duration;
+use supervisor::{Config, GroupId, Supervisor};
+
+pub(crate) use supervisor::check;
+
+/// The date at which every run begins, in seconds since 1970: 2026-01-01. It is in the past, because a build tool would
+/// not rebuild a file to which it has given a date in the future.
+const DATE: u64 = 1_767_225_600;
+
+/// The variables in which a shell keeps its own history. They would make a run depend on what the user did before.
+const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];
+
+/// How long after an exit it is reported. The last requests of the program arrive in this time.
+const EXIT_DELAY: supervisor::Time = 5_000;
+
+struct SupervisedHost {
+    supervisor: Supervisor,
+    running: BTreeMap<GroupId, ProcessId>,
+    /// The number of processes that were started.
+    started: u64,
+    /// The exits that have not been reported yet, the earliest first.
+    exits: VecDeque<DelayedExit>,
+}
+
+struct DelayedExit {
+    due: supervisor::Time,
+    process: ProcessId,
+    exit: Exit,
+}
+
+/// Creates a host with a loopback network of its own.
+pub(crate) fn start(VirtualTime { seed, has_stalls }: VirtualTime) -> io::Result<Box<dyn Host>> {
+    let supervisor = Supervisor::new(Config { seed, date: DATE, has_stalls })?;
+    Ok(Box::new(SupervisedHost { supervisor, running: BTreeMap::new(), started: 0, exits: VecDeque::new() }))
+}
+
+impl SupervisedHost {
+    /// Returns `None` for an exit, which is reported later, and for an event of a process that was killed since.
+    fn translate(&mut self, event: supervisor::Event) -> Option<Event> {
+        match event {
+            supervisor::Event::Connected { connection, port, group } => {
+                let Some(process) = self.running.get(&group) else {
+                    self.supervisor.close(connection);
+                    return None;
+                };
+                let address = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port);
+                Some(Event::Connected { connection: connection.0, address, process: Some(*process) })
+            }
+            supervisor::Event::Received(connection, bytes) => {
+                Some(Event::Received(connection.0, bytes.into()))
+            }
+            supervisor::Event::Closed(connection) => Some(Event::InputEnded(connection.0)),
+            supervisor::Event::Printed(group, bytes) => {
+                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Printed(bytes)))
+            }
+            supervisor::Event::Stalled { group, thread, span } => {
+                let span = Duration::from_micros(span);
+                let event = match thread {
+                    Some(thread) => ProcessEvent::ThreadLate { thread, by: span },
+                    None => ProcessEvent::Stalled(span),
+                };
+                Some(Event::Process(*self.running.get(&group)?, event))
+            }
+            supervisor::Event::Exited(group, exit) => {
+                let process = self.running.remove(&group).expect("a group that was killed reports no exit");
+                let exit = match exit {
+                    supervisor::Exit::Code(code) => Exit::Code(code),
+                    supervisor::Exit::Signal(signal) => Exit::Signal(signal),
+                };
+                self.exits.push_back(DelayedExit { due: self.supervisor.now() + EXIT_DELAY, process, exit });
+                None
+            }
+        }
+    }
+}
+
+impl Host for SupervisedHost {
+    fn clock(&self) -> Clock {
+        Clock::Virtual
+    }
+
+    fn now(&self) -> Duration {
+        Duration::from_micros(self.supervisor.now())
+    }
+
+    fn date(&self) -> i64 {
+        (DATE * 1000 + self.supervisor.now() / 1000) as i64
+    }
+
+    fn wait(&mut self, until: Duration) -> Option<Event> {
+        let until = u64::try_from(until.as_micros()).unwrap_or(supervisor::Time::MAX);
+        while self.supervisor.now() <= until {
+            let next_exit = self.exits.front().map_or(supervisor::Time::MAX, |exit| exit.due);
+            if next_exit <= self.supervisor.now() {
+                let DelayedExit { process, exit, .. } = self.exits.pop_front()?;
+                return Some(Event::Process(process, ProcessEvent::Exited(exit)));
+            }
+            match self.supervisor.run(until.min(next_exit)) {
+                Some(event) => {
+                    if let Some(event) = self.translate(event) {
+                        return Some(event);
+                    }
+                }
+                None if next_exit <= until => {}
+                None => break,
+            }
+        }
+        None
+    }
+
+    fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
+        assert_eq!(address.ip(), Ipv4Addr::LOCALHOST, "the network of a run has only loopback");
+        assert_ne!(address.port(), 0, "all ports of a run are free, so the caller chooses one");
+        self.supervisor.listen(address.port(), true)?;
+        Ok(address)
+    }
+
+    fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
+        self.supervisor.listen(address.port(), accepts).expect("the port has its socket");
+    }
+
+    fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {
+        self.supervisor.send(supervisor::ConnectionId(connection), pieces.iter().map(|piece| &piece[..]));
+    }
+
+    fn set_reading(&mut self, connection: ConnectionId, is_read: bool) {
+        self.supervisor.set_reading(supervisor::ConnectionId(connection), is_read);
+    }
+
+    fn close(&mut self, connection: ConnectionId) {
+        self.supervisor.close(supervisor::ConnectionId(connection));
+    }
+
+    fn close_when_sent(&mut self, connection: ConnectionId) {
+        self.supervisor.close_when_sent(supervisor::ConnectionId(connection));
+    }
+
+    fn spawn(&mut self, command: Command, output: Option<File>) -> io::Result<ProcessId> {
+        let mut environment = BTreeMap::new();
+        environment
+            .extend(std::env::vars_os().filter(|(name, _)| OF_THE_SHELL.iter().all(|own| name != own)));
+        for (name, value) in command.get_envs() {
+            match value {
+                Some(value) => environment.insert(name.to_owned(), value.to_owned()),
+                None => environment.remove(name),
+            };
+        }
+        let group = self.supervisor.spawn(supervisor::Command {
+            words: [command.get_program()].into_iter().chain(command.get_args()).map(Into::into).collect(),
+            environment,
+            output: output.expect("in virtual time, the output goes to a file"),
+        })?;
+        self.started += 1;
+        let process = ProcessId(self.started);
+        self.running.insert(group, process);
+        Ok(process)
+    }
+
+    fn signal(&mut self, process: ProcessId, signal: Signal) {
+        if signal == Signal::Kill {
+            self.exits.retain(|exit| exit.process != process);
+        }
+        let Some((&group, _)) = self.running.iter().find(|(_, own)| **own == process) else { return };
+        match signal {
+            Signal::Kill => {
+                self.running.remove(&group);
+                self.supervisor.kill(group);
+            }
+            Signal::Terminate => self.supervisor.terminate(group),
+            Signal::Pause | Signal::Resume => self.supervisor.set_paused(group, signal == Signal::Pause),
+        }
+    }
+
+    fn stuck_since(&self) -> Option<Duration> {
+        self.supervisor.stuck_since().map(Duration::from_micros)
+    }
+
+    fn caveats(&self) -> Vec<Caveat> {
+        let all = self.supervisor.caveats();
+        all.map(|caveat| Caveat { text: caveat.to_string(), is_minor: caveat.is_minor() }).collect()
+    }
+}
