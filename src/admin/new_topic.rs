@@ -1,4 +1,4 @@
-//! The checks that both kinds of controller apply to the topics and partitions that a real client wants to create.
+//! The checks that both kinds of controller apply to the topics and partitions that a client wants to create.
 
 use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
@@ -9,7 +9,7 @@ use crate::ids::BrokerId;
 use crate::messages::complete_create_topics::{CreatedTopic, NewTopic};
 use crate::zookeeper::znode::ReplicaAssignment;
 
-/// The number of partitions up to which real clients may enlarge a cluster. Kafka has no such limit. It bounds the
+/// The number of partitions up to which clients may enlarge a cluster. Kafka has no such limit. It bounds the
 /// memory of the process.
 pub const MAX_PARTITIONS: usize = 20_000;
 

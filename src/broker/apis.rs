@@ -134,14 +134,11 @@ impl Broker {
 
             // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, access, env),
-            (Request::Fetch(request), _) => data.replicas.on_complete_fetch(
-                (reply_to, from, version),
-                request.into_complete(),
-                access,
-                env,
-            ),
+            (Request::Fetch(request), _) => {
+                data.replicas.on_fetch_with_access(reply_to, from, version, request, access, env)
+            }
             (Request::CompleteFetch(request), _) => {
-                data.replicas.on_complete_fetch((reply_to, from, version), *request, access, env)
+                data.replicas.on_fetch_with_access(reply_to, from, version, request.fetch, access, env)
             }
             (Request::ListOffsets(request), _) => {
                 data.replicas.on_list_offsets(reply_to, from, version, request, env);

@@ -21,7 +21,6 @@ use crate::messages::complete_create_topics::{CompleteCreateTopicsRequest, NewTo
 use crate::messages::complete_delete_topics::{CompleteDeleteTopicsRequest, TopicKey};
 use crate::messages::complete_describe_producers::{ActiveProducers, CompleteDescribeProducersRequest};
 use crate::messages::complete_elect_leaders::{CompleteElectLeadersRequest, PartitionResults};
-use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::complete_incremental_alter_configs::{
     CompleteIncrementalAlterConfigsRequest, ConfigOperation,
 };
@@ -40,19 +39,8 @@ use crate::time::Timestamp;
 use std::collections::BTreeMap;
 
 impl FetchRequest {
-    /// The `replica_epoch` value that marks a real client's Fetch request. The broker returns the last stable offset to
-    /// a real client at every isolation level. Simulated consumers have no `replica_epoch`, and read that offset only
-    /// with `read_committed`.
+    /// The `replica_epoch` that a real consumer sends. A broker treats consumers the same with and without it.
     pub const REAL_CLIENT: Option<BrokerEpoch> = Some(BrokerEpoch(-1));
-
-    /// Converts the request to its complete form.
-    #[inline]
-    pub(crate) fn into_complete(mut self) -> CompleteFetchRequest {
-        let is_consumer = self.replica.0 < 0;
-        let mark =
-            self.replica_epoch.take_if(|epoch| is_consumer && Some(*epoch) == FetchRequest::REAL_CLIENT);
-        CompleteFetchRequest { is_from_real_client: mark.is_some(), ..CompleteFetchRequest::new(self) }
-    }
 }
 
 impl OffsetQuery {

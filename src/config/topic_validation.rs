@@ -105,14 +105,14 @@ impl TopicConfig {
 /// Whether a broker accepts topics that use tiered storage.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum TieredStorage {
-    /// `remote.storage.enable=true` is accepted, and has no effect. The steps of a scenario may always set it.
+    /// `remote.storage.enable=true` is accepted, and has no effect.
     Accepted,
     /// `remote.storage.enable=true` is invalid.
     Disabled,
 }
 
 impl TieredStorage {
-    /// Returns how a broker treats the topics of real clients.
+    /// Returns how a broker treats such topics.
     pub fn of(config: &BrokerConfig, era: &Era) -> TieredStorage {
         const CHECKS: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
         let is_enabled =

@@ -16,16 +16,13 @@ pub struct CompleteFetchRequest {
     pub fetch: FetchRequest,
     /// The sender's cluster id, in a fetch of the metadata log. A Raft client omits the id if it is the quorum's.
     pub cluster_id: Option<&'static str>,
-    /// Whether the sender is a real client. Only then does a broker compute what simulated nodes do not read, such as
-    /// the last stable offset with `read_uncommitted`, and wait although the request has an unknown partition.
-    pub is_from_real_client: bool,
 }
 
 impl CompleteFetchRequest {
-    /// Creates a request without a cluster id, from a simulated node.
+    /// Creates a request without a cluster id.
     #[inline]
     pub(crate) fn new(fetch: FetchRequest) -> CompleteFetchRequest {
-        CompleteFetchRequest { fetch, cluster_id: None, is_from_real_client: false }
+        CompleteFetchRequest { fetch, cluster_id: None }
     }
 
     /// Drops the fields that this version of the API does not have.

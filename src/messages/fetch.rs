@@ -157,7 +157,7 @@ pub struct FetchResponse {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub codes: ErrorCodes,
-    /// For a real client with `read_committed`, the partitions whose first batch did not fit into the response. They
+    /// For a consumer with `read_committed`, the partitions whose first batch did not fit into the response. They
     /// have no list of aborted transactions.
     ///
     /// Internal: not covered by the compatibility promise.
@@ -174,8 +174,7 @@ pub struct FetchedPartition {
     pub error: Option<KafkaError>,
     /// The leader's high watermark, or [`Offset::NONE`] if the response has an error for this partition.
     pub high_watermark: Offset,
-    /// The last stable offset: all transactions below it are committed or aborted. Set for real clients, and for
-    /// `read_committed` fetches.
+    /// The last stable offset: all transactions below it are committed or aborted. Set for consumers.
     pub last_stable_offset: Option<Offset>,
     /// The aborted transactions among the returned records. Only for `read_committed` fetches.
     pub aborted: Vec<AbortedTransaction>,

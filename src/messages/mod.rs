@@ -269,16 +269,6 @@ macro_rules! apis {
             }
         }
 
-        impl Request {
-            /// Returns whether a request for the controller is of a kind that only real clients send.
-            pub(crate) fn is_from_real_client(&self) -> bool {
-                use ApiKey::{AlterUserScramCredentials, CreateAcls, DeleteAcls, DescribeQuorum, UnregisterController};
-                matches!(self.unwrapped(), Request::AlterConfigs(_) $(| Request::$form(_))*)
-                    || [CreateAcls, DeleteAcls, AlterUserScramCredentials, DescribeQuorum, UnregisterController]
-                        .contains(&self.api())
-            }
-        }
-
         impl Response {
             /// Returns the error, if a controller rejected the whole request.
             fn controller_error(&self) -> Option<KafkaError> {

@@ -64,14 +64,14 @@ fn deleted_broker_settings(request: &Request) -> Changes {
 
 impl QuorumController {
     /// Handles AlterConfigs and IncrementalAlterConfigs.
-    pub(super) fn alter_configs(&self, request: Request, is_real_client: bool) -> ControllerResult {
+    pub(super) fn alter_configs(&self, request: Request) -> ControllerResult {
         let deleted = deleted_broker_settings(&request);
         let alteration = ConfigAlteration::of(request);
         let changed = alteration
             .changes(&self.state.stored_settings(alteration.resource), &self.era, false)
             .and_then(|changes| {
                 let changes = changes.into_iter().chain(deleted).collect_map();
-                self.change_resource(alteration.resource, &changes, is_real_client)
+                self.change_resource(alteration.resource, &changes)
             })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
         decide(changed, |outcome| alteration.response(outcome))
@@ -105,10 +105,10 @@ impl QuorumController {
         decide(outcome, |outcome| AlterGroupConfigsResponse { outcome }.into())
     }
 
-    fn change_resource(&self, resource: ConfigResource, changes: &Changes, is_real_client: bool) -> Outcome {
+    fn change_resource(&self, resource: ConfigResource, changes: &Changes) -> Outcome {
         match resource {
             ConfigResource::Topic(topic) => {
-                let records = self.change_settings(topic, changes, is_real_client)?;
+                let records = self.change_settings(topic, changes)?;
                 self.find(topic, || format!("The topic '{topic}' does not exist.")).map(|_| records)
             }
             ConfigResource::Broker(broker) => self.reconfigure(broker, changes),
@@ -116,16 +116,14 @@ impl QuorumController {
     }
 
     /// Validates changes to the configuration of a new or existing topic, and returns the records for them.
-    pub(super) fn change_settings(&self, topic: Topic, changes: &Changes, is_real_client: bool) -> Outcome {
+    pub(super) fn change_settings(&self, topic: Topic, changes: &Changes) -> Outcome {
         let own = self.state.topic_settings(topic);
         let kept = own.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
         let changed = changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
         let all: StoredSettings =
             kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect_map();
         self.config.topic_defaults.validate(&self.era, &all)?;
-        if is_real_client {
-            TieredStorage::of(&self.config, &self.era).check(&all)?;
-        }
+        TieredStorage::of(&self.config, &self.era).check(&all)?;
         let (mut records, mut forgotten) = (Vec::new(), Vec::new());
         for (name, value) in changes {
             if own.and_then(|own| own.get(&**name)).map(|value| &**value) != value.as_deref() {

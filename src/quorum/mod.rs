@@ -47,7 +47,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
-use crate::messages::{ApiKey, Form, Request, Response};
+use crate::messages::{ApiKey, Request, Response};
 use crate::metadata::features;
 use crate::metadata::image::{BrokerRegistration, Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, NoOpRecord};
@@ -373,8 +373,6 @@ impl QuorumController {
         if is_oversized {
             return self.on_oversized(reply_to, api, raft, env);
         }
-        // Some checks apply only to real clients, which send the complete form.
-        let is_real_client = form == Form::Complete;
         let decision = match request {
             Request::ControllerRegistration(request) => {
                 let answer = self.on_registration(request, raft, env);
@@ -386,11 +384,11 @@ impl QuorumController {
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),
             Request::AssignReplicasToDirs(request) => self.assign_directories(&request),
-            Request::CompleteCreateTopics(request) => self.create_topics(request, is_real_client, env),
+            Request::CompleteCreateTopics(request) => self.create_topics(request, env),
             Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
-            Request::CompleteCreatePartitions(request) => self.add_partitions(request, is_real_client, env),
+            Request::CompleteCreatePartitions(request) => self.add_partitions(request, env),
             request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
-                self.alter_configs(request, is_real_client)
+                self.alter_configs(request)
             }
             Request::AlterGroupConfigs(request) => self.alter_group_configs(&request),
             Request::CompleteElectLeaders(request) => self.elect_leaders(request),

@@ -6,6 +6,7 @@ use super::topic_control::NO_SUCH_TOPIC;
 use super::{ControllerResult, QuorumController};
 use crate::admin::{new_topic, topic_name};
 use crate::collections::Collect;
+use crate::coordinator::is_internal;
 
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
@@ -38,11 +39,10 @@ impl QuorumController {
         counts.fold(0, usize::saturating_add) >= MAX_RECORDS
     }
 
-    /// Handles CreateTopics. A real client must keep the cluster within [`new_topic::MAX_PARTITIONS`].
+    /// Handles CreateTopics. The cluster must stay within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn create_topics(
         &self,
         request: CompleteCreateTopicsRequest,
-        is_real_client: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
@@ -51,12 +51,13 @@ impl QuorumController {
             self.check_new_name(topic)?;
             new_topic::check_null_settings(&new, &self.era)?;
             let changes = new.settings.iter().map(|(name, value)| (name.clone(), Some(value.clone())));
-            let settings = self.change_settings(topic, &changes.collect_map(), is_real_client)?;
+            let settings = self.change_settings(topic, &changes.collect_map())?;
             self.check_replicas(&new)?;
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
             let own = self.new_topic(topic, placement, settings, env)?;
-            if is_real_client {
+            // Groups and transactions must work even in a cluster that is at the limit.
+            if !is_internal(topic.name()) {
                 new_topic::check_partition_limit(existing, added)?;
             }
             existing += added;
@@ -105,19 +106,16 @@ impl QuorumController {
         counts.fold(0, usize::saturating_add) > MAX_RECORDS
     }
 
-    /// Handles CreatePartitions. A real client must keep the cluster within [`new_topic::MAX_PARTITIONS`].
+    /// Handles CreatePartitions. The cluster must stay within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn add_partitions(
         &self,
         request: CompleteCreatePartitionsRequest,
-        is_real_client: bool,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut add = |more: CreatePartitionsRequest| -> Result<(), ApiError> {
             let own = self.more_partitions(more, env)?;
-            if is_real_client {
-                new_topic::check_partition_limit(existing, own.len())?;
-            }
+            new_topic::check_partition_limit(existing, own.len())?;
             existing += own.len();
             if !request.validate_only {
                 records.extend(own);

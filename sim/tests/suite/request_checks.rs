@@ -215,7 +215,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
 
 #[test]
 fn every_operator_verb_has_a_step_for_older_controllers() {
-    let table = include_str!("../../src/scenarios/verbs/mod.rs");
+    let table = include_str!("../../../simulator/src/scenarios/verbs/mod.rs");
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.split('"').nth(1));
     // These steps send no request of their own to the controller.
@@ -277,4 +277,19 @@ fn a_request_that_an_older_controller_lacks_fails_with_unsupported_version() {
     let cluster = json!({ "brokers": 2, "topics": { "orders": {} }, "eras": { "brokers": "2.3" } });
     let told = holds(&["2.8"], &cluster, &json!([{ "elect_unclean": ["orders-0"], "may_miss": true }]));
     assert!(told.contains("does not support ElectLeaders"), "{told}");
+}
+
+#[test]
+fn the_quorum_accepts_a_tiered_topic_only_if_the_brokers_have_tiered_storage() {
+    let tiered = json!({ "topic": "t", "remote.storage.enable": true });
+    let enabled = json!({ "brokers": 1, "settings": { "remote.log.storage.system.enable": true } });
+    holds(&["4.3"], &enabled, &json!([{ "create_topic": tiered }]));
+
+    let mut refused = tiered.clone();
+    refused["refused"] = json!("INVALID_CONFIG");
+    holds(&["4.3"], &json!({ "brokers": 1 }), &json!([{ "create_topic": refused }]));
+
+    // A topic that the cluster starts with implies the setting of the brokers.
+    let implied = json!({ "brokers": 1, "topics": { "old": { "remote.storage.enable": true } } });
+    holds(&["4.3"], &implied, &json!([{ "create_topic": tiered }]));
 }

@@ -7,7 +7,7 @@
 //! 2. The broker responds immediately if it finds an error, a divergence or `min_bytes` of data, or if `max_wait` is
 //!    zero. Some releases also do so if a follower's high watermark is stale (rule `stale-high-watermark`). The
 //!    response has the high watermark from *before* this fetch. A follower therefore learns only in the next response
-//!    what its fetch committed. A real client's request still waits if the error is that of an unknown partition,
+//!    what its fetch committed. A consumer's request still waits if the error is that of an unknown partition,
 //!    and so does any request with a partition that its user may not read.
 //! 3. The leader takes a follower's fetch offset as that follower's log end offset ([`super::leader`]). The follower
 //!    may then join the ISR. The high watermark may advance, which completes other requests. The fetch also reports the
@@ -48,7 +48,6 @@ use crate::broker::replica::timer_notes::{self, Shown};
 use crate::broker::security::read_error;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
-use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note};
@@ -66,11 +65,9 @@ pub(in crate::broker) struct DelayedFetch {
     pub(super) request: FetchRequest,
     pub(super) requested: RequestedPartitions,
     pub(super) context: FetchContext,
-    /// Whether the sender is a real client ([`CompleteFetchRequest::is_from_real_client`]).
-    pub(super) is_from_real_client: bool,
     /// Whether the fetch has waited in the purgatory. Its topic ids were resolved before that.
     pub(super) has_waited: bool,
-    /// The sorted indexes of the partitions of a real client's request that were not in the metadata cache when it
+    /// The sorted indexes of the partitions of a consumer's request that were not in the metadata cache when it
     /// arrived. The request neither watches them nor completes because of them.
     unknown: Vec<usize>,
     /// The requested partitions that the user may not read, by their sorted indexes, each with its error.
@@ -122,19 +119,20 @@ impl ReplicaManager {
         request: FetchRequest,
         env: &mut Env<'_>,
     ) {
-        self.on_complete_fetch((reply_to, from, version), request.into_complete(), None, env);
+        self.on_fetch_with_access(reply_to, from, version, request, None, env);
     }
 
-    /// Like [`ReplicaManager::on_fetch`], for the complete form of the request.
+    /// Like [`ReplicaManager::on_fetch`], for a user whose `access` may be limited.
     #[inline]
-    pub(in crate::broker) fn on_complete_fetch(
+    pub(in crate::broker) fn on_fetch_with_access(
         &mut self,
-        (reply_to, from, version): (ReplyTo, NodeId, i16),
-        request: CompleteFetchRequest,
+        reply_to: ReplyTo,
+        from: NodeId,
+        version: i16,
+        mut request: FetchRequest,
         access: Option<&Access>,
         env: &mut Env<'_>,
     ) {
-        let CompleteFetchRequest { fetch: mut request, is_from_real_client, .. } = request;
         // Limit `max_bytes` to the broker's maximum fetch size. Limit `min_bytes` too, because otherwise the response
         // could never reach `min_bytes`.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
@@ -165,7 +163,6 @@ impl ReplicaManager {
                     request,
                     requested,
                     context,
-                    is_from_real_client,
                     has_waited: false,
                     unknown: Vec::new(),
                 };
@@ -194,7 +191,7 @@ impl ReplicaManager {
             return self.fetch_unchanged(fetch, env);
         }
         let mut checked = self.check_partitions(&fetch, env);
-        if fetch.is_from_real_client || !fetch.denied.is_empty() {
+        if fetch.follower().is_none() || !fetch.denied.is_empty() {
             let is_unknown = |one: &&CheckedPartition| {
                 let partition = fetch.requested.partitions[one.index].partition;
                 one.state.is_err_and(|code| {

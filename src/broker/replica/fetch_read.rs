@@ -323,7 +323,6 @@ impl ReplicaManager {
             cut_off += tail;
             let bytes = bytes + tail;
             if let Ok(state) = state
-                && fetch.is_from_real_client
                 && state.committed_only
                 && fetched.error.is_none()
                 && state.offsets_only(requested).is_none()
@@ -441,24 +440,17 @@ impl ReplicaManager {
                 Note::Replica(requested.partition, note)
             });
         }
-        let aborted = match records.last() {
-            Some(last) if state.committed_only && !fetch.is_from_real_client => {
-                let log =
-                    &self.partitions.get(requested.partition).expect("a readable partition is hosted").log;
-                log.aborted_transactions(log.start_of_read(requested.fetch_offset), last.header.next_offset())
-            }
-            _ => Vec::new(),
-        };
-        let last_stable_offset = match state.committed_only {
-            true => Some(state.limit),
-            false if fetch.is_from_real_client => {
-                self.partition(requested.partition).map(|it| it.log.last_stable_offset(state.high_watermark))
-            }
-            false => None,
+        // A follower does not read the last stable offset, so its many requests do not compute it.
+        let last_stable_offset = if state.committed_only {
+            Some(state.limit)
+        } else if fetch.follower().is_none() {
+            self.partition(requested.partition).map(|it| it.log.last_stable_offset(state.high_watermark))
+        } else {
+            None
         };
         FetchedPartition {
             last_stable_offset,
-            aborted,
+            aborted: Vec::new(),
             partition: requested.partition,
             error: None,
             high_watermark: state.high_watermark,

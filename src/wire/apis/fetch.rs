@@ -113,7 +113,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions,
         forgotten: forgotten(request, &fetch.ids, context)?,
     };
-    let request = CompleteFetchRequest { is_from_real_client: true, ..CompleteFetchRequest::new(request) };
+    let request = CompleteFetchRequest::new(request);
     Ok(Translation::one(Request::CompleteFetch(Box::new(request)), |response, context| {
         fetch.respond(response, context)
     }))

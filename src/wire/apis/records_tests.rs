@@ -268,7 +268,6 @@ fn a_client_fetches_as_a_consumer_in_every_version() {
     for (version, mut client) in Client::of_every_version(ApiKey::Fetch) {
         let broker = |request| {
             let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-            assert!(request.is_from_real_client);
             let request = request.fetch;
             assert_eq!((request.replica, request.min_bytes, request.rack), (BrokerId::NONE, 0, None));
             let asked = request.partitions[0];
@@ -343,7 +342,6 @@ fn a_session_follows_a_topic_to_its_new_id() {
     let forgotten = fields! { ForgottenTopicsData: vec![fields! { TopicId: ID, Partitions: vec![0, 1] }] };
     let broker = |request| {
         let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-        assert!(request.is_from_real_client);
         let request = request.fetch;
         assert_eq!(request.forgotten, [TopicPartition::new("t", 1)]);
         fetched(None)

@@ -116,9 +116,8 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         }
         Request::Fetch(fetch) => fetch_request(hash, fetch, fetch.replica_epoch.map(|epoch| epoch.0)),
         Request::CompleteFetch(complete) => {
-            let flags =
-                i64::from(complete.is_from_real_client) | i64::from(complete.cluster_id.is_some()) << 1;
-            fetch_request(hash, &complete.fetch, Some(-flags));
+            let form = if complete.cluster_id.is_some() { -2 } else { -1 };
+            fetch_request(hash, &complete.fetch, Some(form));
             complete.fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
             complete.cluster_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
         }

@@ -35,6 +35,13 @@ pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
 pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, String)> {
     let mut settings = all_of_broker(scenario, broker);
     settings.retain(|(name, _)| !is_of_others(scenario, era, name));
+    // A declared topic describes one that exists, so its cluster must have what that topic needs.
+    if has_tiered_topic(scenario)
+        && !config::is_missing_from(ConfigKind::Broker, era, TIERED_STORAGE)
+        && settings.iter().all(|(name, _)| name != TIERED_STORAGE)
+    {
+        settings.push((TIERED_STORAGE.to_owned(), "true".to_owned()));
+    }
     if Controllers::id(broker).is_some() {
         // A controller may take its settings from `cluster.settings`, but has its own id and may run another release.
         settings.retain(|(name, _)| {
@@ -42,6 +49,15 @@ pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, S
         });
     }
     settings
+}
+
+/// The broker setting without which Kafka rejects `remote.storage.enable=true` for a topic.
+const TIERED_STORAGE: &str = "remote.log.storage.system.enable";
+
+fn has_tiered_topic(scenario: &Scenario) -> bool {
+    let mut values =
+        scenario.cluster.topics.0.iter().filter_map(|(_, topic)| topic.settings.get("remote.storage.enable"));
+    values.any(|Setting(value)| value.trim().eq_ignore_ascii_case("true"))
 }
 
 /// Removes the ZooKeeper-only or KRaft-only broker settings that `era` ignores. Validation accepts such a setting only

@@ -271,7 +271,7 @@ impl KRaftControl {
         request: Request,
         env: &mut Env<'_>,
     ) {
-        if request.is_from_real_client() && self.forwarded.requests().len() >= MAX_FORWARDED {
+        if self.forwarded.requests().len() >= MAX_FORWARDED {
             return env.reply(context.reply_to, timed_out(&request));
         }
         self.forwarded.enqueue(request, Some(context.reply_to), env.now + FORWARDING_TIMEOUT);
@@ -419,9 +419,7 @@ impl KRaftControl {
         }
         while let Some((client, request)) = self.forwarded.pop_expired(env.now) {
             match client {
-                Some(reply_to) if request.is_from_real_client() => env.reply(reply_to, timed_out(&request)),
-                // A simulated admin tool gets a disconnect instead of an error response, and then retries.
-                Some(reply_to) => env.push(Effect::HangUp { connection: reply_to.connection }),
+                Some(reply_to) => env.reply(reply_to, timed_out(&request)),
                 None if matches!(request, Request::AllocateProducerIds(_)) => {
                     data.producer_ids.on_block(None, env)
                 }
@@ -658,7 +656,7 @@ impl KRaftControl {
     }
 }
 
-/// Returns the response to a real client's request that the broker could not forward in time.
+/// Returns the response to a request that the broker could not forward in time.
 fn timed_out(request: &Request) -> Response {
     request.api().refused(KafkaError::RequestTimedOut, "The request timed out.")
 }

@@ -98,10 +98,7 @@ impl ZooKeeperControl {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        let tiered_storage = match form {
-            Form::Complete => TieredStorage::of(&data.config, &data.era),
-            Form::Short => TieredStorage::Accepted,
-        };
+        let tiered_storage = TieredStorage::of(&data.config, &data.era);
         let tool = Box::new(AlterTopicConfig::of_request(alteration.clone(), tiered_storage));
         self.continue_config_request(
             ConfigRequest::Alter(reply_to, form, alteration, tool),

@@ -1,4 +1,4 @@
-//! Tests of requests that only real clients send.
+//! Tests of details of requests and responses on which real clients depend.
 
 use super::bench::{Bench, t};
 use crate::command::ProducerRecord;
@@ -119,15 +119,15 @@ fn extreme_sequence_numbers_timestamps_and_offsets_do_not_overflow() {
 }
 
 #[test]
-fn a_real_client_gets_the_last_stable_offset_with_read_uncommitted() {
+fn every_consumer_gets_the_last_stable_offset_with_read_uncommitted() {
     let mut broker = leader("3.9", &[1]);
     write(&mut broker, timed(&[1]));
     write(&mut broker, records::transactional(&timed(&[1]), (7, 0)));
-    for (replica_epoch, expected) in [(None, None), (FetchRequest::REAL_CLIENT, Some(Offset(1)))] {
+    for replica_epoch in [None, FetchRequest::REAL_CLIENT] {
         let fetch = broker
             .send(FetchRequest { replica_epoch, ..Bench::fetch_request(-1, Bench::asked(t(0), 0)) }.into());
         let fetched = broker.fetched(fetch).unwrap();
-        assert_eq!((fetched.last_stable_offset, fetched.records.len()), (expected, 2));
+        assert_eq!((fetched.last_stable_offset, fetched.records.len()), (Some(Offset(1)), 2));
     }
 }
 
@@ -211,10 +211,10 @@ fn a_create_time_topic_accepts_and_clears_the_log_append_time_flag_from_3_6() {
     assert_eq!(broker.fetched(fetch).unwrap().records[0].header.crc, plain.header.crc);
 }
 
-/// Returns a request that waits up to 500 ms for any data. From version 15 on, it counts as a real consumer's.
-fn real_fetch(partitions: &[FetchPartition]) -> FetchRequest {
+/// Returns a request that waits up to 500 ms for any data.
+fn waiting_fetch(partitions: &[FetchPartition]) -> FetchRequest {
     let request = Bench::fetch_request(-1, Bench::asked(t(0), 0));
-    FetchRequest { replica_epoch: FetchRequest::REAL_CLIENT, partitions: partitions.to_vec(), ..request }
+    FetchRequest { partitions: partitions.to_vec(), ..request }
 }
 
 fn fetch_response(broker: &mut Bench, request: FetchRequest, version: i16) -> FetchResponse {
@@ -227,8 +227,8 @@ fn fetch_response(broker: &mut Bench, request: FetchRequest, version: i16) -> Fe
 fn an_unknown_partition_does_not_end_the_wait_for_a_known_one() {
     let mut broker = leader("4.4", &[1]);
     let (known, unknown) = (Bench::asked(t(0), 0), Bench::asked(t(2_000_000_000), 0));
-    assert_eq!(fetch_response(&mut broker, real_fetch(&[unknown]), 15).partitions.len(), 1);
-    let waiting = broker.send_version(real_fetch(&[unknown, known]).into(), 15);
+    assert_eq!(fetch_response(&mut broker, waiting_fetch(&[unknown]), 15).partitions.len(), 1);
+    let waiting = broker.send_version(waiting_fetch(&[unknown, known]).into(), 15);
     assert!(broker.answer(waiting).is_none());
     write(&mut broker, timed(&[1]));
     assert_eq!(broker.fetched(waiting).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
@@ -238,7 +238,8 @@ fn an_unknown_partition_does_not_end_the_wait_for_a_known_one() {
 fn a_session_keeps_to_names_and_reads_its_last_partition_once_more() {
     let mut broker = leader("4.4", &[1]);
     write(&mut broker, timed(&[1]));
-    let request = |session| FetchRequest { session: Some(session), ..real_fetch(&[Bench::asked(t(0), 0)]) };
+    let request =
+        |session| FetchRequest { session: Some(session), ..waiting_fetch(&[Bench::asked(t(0), 0)]) };
     let session = fetch_response(&mut broker, request(FetchMetadata::INITIAL), 12).session;
     let next = request(FetchMetadata { session, epoch: 1 });
     let by_id = fetch_response(&mut broker, next.clone(), 13);
@@ -256,7 +257,7 @@ fn a_short_read_lists_the_aborted_transactions_up_to_the_next_index_entry() {
     write(&mut broker, records::transactional(&records::numbered(&timed(&[1]), (7, 0), 0), (7, 0)));
     write(&mut broker, ControlRecord::Abort { coordinator_epoch: 0 }.build(7, 0, Timestamp(1)).unwrap());
     let short = [t(0), t(1)].map(|partition| FetchPartition { max_bytes: 1, ..Bench::asked(partition, 0) });
-    let request = FetchRequest { isolation: IsolationLevel::ReadCommitted, ..real_fetch(&short) };
+    let request = FetchRequest { isolation: IsolationLevel::ReadCommitted, ..waiting_fetch(&short) };
     let response = fetch_response(&mut broker, request, 15);
     assert_eq!((response.partitions[0].records.len(), response.partitions[0].aborted.len()), (1, 1));
     assert_eq!((response.withheld, response.cut_off), (vec![t(1)], 0));
