@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::sync::Arc;
 
-/// The most frames that are taken before they are answered. A broker handles one request of a connection at a time, so
-/// more would not be faster.
+/// The unanswered frames at which a connection is no longer read. A broker handles one request of a connection at a
+/// time, so more would not be faster.
 const MOST_UNANSWERED: usize = 8;
 
 /// The part of a frame that [`Connection::large_bytes`] leaves out, so that large frames cannot block small ones.
@@ -17,6 +17,8 @@ const SMALL_FRAME: usize = 16 << 10;
 pub(super) struct Connection {
     listener: Arc<Listener>,
     tls: Option<Box<ServerConnection>>,
+    /// Whether the client has sent a `close_notify` alert.
+    has_client_ended_tls: bool,
     is_before_login: bool,
     /// The decrypted bytes that were not taken as a frame yet.
     buffer: BytesMut,
@@ -35,6 +37,7 @@ impl Connection {
             is_before_login: listener.protocol.has_sasl,
             listener,
             tls,
+            has_client_ended_tls: false,
             buffer: BytesMut::new(),
             unanswered: VecDeque::new(),
         }
@@ -45,11 +48,18 @@ impl Connection {
         self.is_before_login = false;
     }
 
-    /// Returns whether another frame may be taken.
+    /// Returns whether the broker has use for more frames.
     pub fn has_room(&self) -> bool {
-        // Before the login, the response to one frame decides how large the next one may be.
-        let limit = if self.is_before_login { 1 } else { MOST_UNANSWERED };
-        self.unanswered.len() < limit
+        !self.awaits_login_response() && self.unanswered.len() < MOST_UNANSWERED
+    }
+
+    /// Before the login, the response to one frame decides how large the next one may be.
+    fn awaits_login_response(&self) -> bool {
+        self.is_before_login && self.has_unanswered()
+    }
+
+    pub fn has_client_ended_tls(&self) -> bool {
+        self.has_client_ended_tls
     }
 
     pub fn has_unanswered(&self) -> bool {
@@ -87,6 +97,7 @@ impl Connection {
                 break;
             }
             let state = tls.process_new_packets().map_err(|error| self.listener.explain(&error))?;
+            self.has_client_ended_tls = state.peer_has_closed();
             let start = self.buffer.len();
             self.buffer.resize(start + state.plaintext_bytes_to_read(), 0);
             tls.reader().read_exact(&mut self.buffer[start..]).expect("the bytes are ready");
@@ -94,12 +105,12 @@ impl Connection {
         if was_handshaking && !tls.is_handshaking() { self.listener.certified_user(tls) } else { Ok(None) }
     }
 
-    /// Takes the next frame, if it is complete and there is room for it.
+    /// Takes the next frame, if it is complete and need not wait for the login.
     ///
     /// # Errors
     /// The reason why the frame is refused.
     pub fn take_frame(&mut self) -> Result<Option<Bytes>, String> {
-        if !self.has_room() {
+        if self.awaits_login_response() {
             return Ok(None);
         }
         let Some((size, rest)) = self.buffer.split_first_chunk() else { return Ok(None) };
@@ -173,15 +184,16 @@ mod tests {
     }
 
     #[test]
-    fn frames_wait_for_responses_and_for_the_login() {
+    fn frames_wait_for_the_login_and_responses_make_room() {
         let mut connection = connection(Protocol { has_sasl: true, has_tls: false });
-        connection.receive(&b"\0\0\0\x01a".repeat(20)).unwrap();
+        connection.receive(&b"\0\0\0\x01a".repeat(1 + MOST_UNANSWERED)).unwrap();
         assert_eq!(frames(&mut connection).len(), 1);
         connection.set_logged_in();
         connection.respond(Vec::new());
         assert_eq!(frames(&mut connection).len(), MOST_UNANSWERED);
+        assert!(!connection.has_room());
         connection.respond(Vec::new());
-        assert_eq!(frames(&mut connection).len(), 1);
+        assert!(connection.has_room());
     }
 
     #[test]

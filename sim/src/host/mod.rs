@@ -6,6 +6,10 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
 
 pub(crate) mod foreground;
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    allow(dead_code, reason = "only virtual time has some of the events")
+)]
 mod interface;
 pub(crate) mod memory;
 pub(crate) mod real;

@@ -43,13 +43,11 @@ impl Users {
                 |what| Problem::new(format!("line {number} of {} {what}", source.name)).help(EXPECTED);
             users.add(line).map_err(invalid)?;
         }
-        match users.passwords.len() > before {
-            true => Ok(users),
-            false => {
-                Err(Problem::new(format!("{} has no user", source.name))
-                    .help("write NAME:PASSWORD on each line"))
-            }
+        if users.passwords.len() == before {
+            let problem = Problem::new(format!("{} has no user", source.name));
+            return Err(problem.help("write NAME:PASSWORD on each line"));
         }
+        Ok(users)
     }
 
     /// # Errors

@@ -15,9 +15,6 @@ use std::time::Duration;
 /// The time before a failed `bind` or `accept` is tried again, and before a closing connection is looked at again.
 const RETRY: Duration = Duration::from_millis(50);
 
-/// The system rounds the timeout of a poll up to a multiple of this.
-const POLL_RESOLUTION: Duration = Duration::from_millis(1);
-
 /// The length of the queue of connections that are not accepted yet.
 const BACKLOG: i32 = 1024;
 
@@ -177,10 +174,10 @@ impl Network {
         if self.are_ports_due || !self.closing.is_empty() {
             timeout = timeout.min(RETRY);
         }
-        // A request takes several waits of some microseconds. Polls would make each of them a whole millisecond.
-        let sleeps = timeout < POLL_RESOLUTION;
-        match self.poll.poll(&mut self.ready, Some(if sleeps { Duration::ZERO } else { timeout })) {
-            Ok(()) if sleeps && self.ready.is_empty() => std::thread::sleep(timeout),
+        // A request takes several waits of some microseconds. A poll would round each of them up to a millisecond.
+        let whole_millis = Duration::from_millis(timeout.as_millis() as u64);
+        match self.poll.poll(&mut self.ready, Some(whole_millis)) {
+            Ok(()) if whole_millis.is_zero() && self.ready.is_empty() => std::thread::sleep(timeout),
             Ok(()) => {}
             Err(error) => assert_eq!(error.kind(), ErrorKind::Interrupted, "only a signal can fail a poll"),
         }

@@ -188,6 +188,9 @@ fn a_certificate_names_a_user_and_is_kept() {
         server.steps(TOPIC);
         let mut certified = with_tls(&server.brokers[0], &directory, true);
         assert_eq!(certified.produce("orders", 1, &"m".repeat(300_000)), Some((0, 0)));
+        // The broker answers the end of the TLS session with its own alert. Without that, the read is an error.
+        certified.stream.conn.send_close_notify();
+        assert_eq!(certified.stream.read(&mut [0]).unwrap(), 0);
         assert_eq!(with_tls(&server.brokers[0], &directory, false).error_of_produce(), without);
         keys.push(std::fs::read(directory.join("server.key")).unwrap());
     }

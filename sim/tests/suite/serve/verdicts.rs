@@ -86,7 +86,7 @@ fn replay_why_and_shrink_follow_fail_on() {
     assert_eq!((code, trial(directory, "replay s.session").0), (1, 1));
     assert_in_order(
         &trial(directory, "why s.session").1,
-        &["sends `a`", "sends `a`", "written more than once"],
+        &["sends a to", "sends a to", "written more than once"],
     );
     assert_in_order(
         &trial(directory, "shrink s.session").1,
@@ -128,11 +128,11 @@ fn why_names_the_timeout_and_the_commit_that_took_effect() {
     assert_in_order(&server.stop().1, &["1 transaction timed out", "1 commit of a transaction was refused"]);
     let (_, why) = trial(directory, "why s.session");
     let parts = [
-        "commit orders-0 offset 1",
+        "adds offset 1 to its transaction",
         "`skip 40s`",
         "exceeded its timeout",
-        "commit orders-0 offset 2",
-        "is now 2, PAST `a`",
+        "commits offset 2",
+        "stores offset 2 of orders-0 for group app, PAST a",
     ];
     assert_in_order(&why, &parts);
     assert!(!why.contains("pause"), "{why}");

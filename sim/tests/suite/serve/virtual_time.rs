@@ -58,6 +58,19 @@ fn a_test_that_waits_forever_fails() {
     assert_eq!(ran["summary"], "the command does not end: all its threads wait without a timeout");
 }
 
+#[test]
+fn all_requests_that_a_test_sends_just_before_its_exit_arrive() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut frames = Client::new(std::io::Cursor::new(Vec::new()), "shop");
+    frames.produce("orders", 0, "m");
+    std::fs::write(folder.path().join("frames"), frames.stream.into_inner().repeat(500)).unwrap();
+    let cluster = r#"{ "title": "t", "cluster": { "brokers": 1, "topics": { "orders": {} } }, "steps": [] }"#;
+    std::fs::write(folder.path().join("cluster.json"), cluster).unwrap();
+    let script = "bash -c 'cat frames > /dev/tcp/${BOOTSTRAP_SERVERS/://}'";
+    let result = run(folder.path(), "cluster.json --chaos none --seed 0", script);
+    assert_eq!(result["verdict"]["records"]["sent_without_acks"], 500, "{result}");
+}
+
 /// Calls the control API, and returns the whole response.
 fn call(method_and_path: &str, body: &str) -> String {
     let mut stream = connect(std::env::var("TRIAL_CONTROL").unwrap().trim_start_matches("http://"));
