@@ -8,6 +8,7 @@ use kafka::era::Era;
 use serde_json::{Value, json};
 use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report::hash_line;
 use simulator::scenarios::run::{RunResult, first_era, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use std::path::PathBuf;
@@ -53,7 +54,7 @@ pub fn last_line(ready: &ValidScenario, result: &RunResult) -> String {
         .unmet
         .as_ref()
         .map(|unmet| format!("\nthe run did not go as its scenario file describes: {unmet}\n"));
-    format!("{}\n{}", unmet.unwrap_or_default(), super::run::hash_line(ready, result))
+    format!("{}\n{}", unmet.unwrap_or_default(), hash_line(ready, result))
 }
 
 /// Returns the JSON output for one run: the run's scenario, Kafka release, seed and hash, merged with the command's own

@@ -289,23 +289,8 @@ fn story(
         out.text(&metrics_report::text(&result.world));
     }
     out.text(&metrics_report::charts(&result.world));
-    out.line(&format!("\n{}", hash_line(ready, &result)));
+    out.line(&format!("\n{}", report::hash_line(ready, &result)));
     Ok(outcome)
-}
-
-/// Returns the last line of the story, with the hash of the run.
-pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
-    format!(
-        "trial {version}  {file_hash:016x}  era {kafka_release}  seed {seed}  hash {run_hash:016x}  \
-         {event_count} events  {millis} ms of virtual time",
-        version = env!("CARGO_PKG_VERSION"),
-        file_hash = ready.parsed.source.hash(),
-        kafka_release = result.era,
-        seed = result.seed,
-        run_hash = result.hash,
-        event_count = result.events,
-        millis = result.virtual_millis(),
-    )
 }
 
 /// Returns the `trial run` command that repeats one run and prints its story.

@@ -11,10 +11,10 @@ use crate::gateway::security::Security;
 use crate::gateway::{Gateway, Listen};
 use crate::harness::checks::Verdict;
 use crate::harness::faults::{Generator, Profile};
+use crate::harness::history::ClusterHistory;
 use crate::harness::plan::{ServicePlan, Setup, brokers_of, with_service};
 use crate::harness::processes::{Output, Program, command_for};
 use crate::harness::server::{self, Event, Options, Stopped};
-use crate::harness::simulated::Snapshot;
 use crate::host::Clock;
 use crate::host::foreground::Foreground;
 use crate::host::real::{RealHost, since_1970};
@@ -193,13 +193,13 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
             }
         }
         Event::Warning(warning) => out.error(&format!("warning: {warning}\n")),
-        Event::Ended { snapshot, is_reset, faults } => {
-            totals.faults += faults.len();
+        Event::Ended { history, hash_line, is_reset } => {
+            totals.faults += history.faults.len();
             totals.clusters += 1;
             // Without a user's command, no verdict is printed at a reset. A test suite that resets the cluster often
             // may never read the server's output, and a full pipe would block the server.
             if has_command || !is_reset {
-                totals.print_verdict(snapshot, is_reset, out);
+                totals.print_verdict(&history, &hash_line, is_reset, out);
             }
         }
     })?;
@@ -228,8 +228,8 @@ struct Totals {
 }
 
 impl Totals {
-    fn print_verdict(&mut self, snapshot: &Snapshot, is_reset: bool, out: &mut Out) {
-        let verdict = Verdict::of(&snapshot.history());
+    fn print_verdict(&mut self, history: &ClusterHistory, hash_line: &str, is_reset: bool, out: &mut Out) {
+        let verdict = Verdict::of(history);
         self.has_failed |= !verdict.is_ok;
         if is_reset {
             if verdict.is_ok {
@@ -241,7 +241,7 @@ impl Totals {
         for line in &verdict.summary {
             out.line(line);
         }
-        out.line(&super::run::hash_line(&snapshot.ready, &snapshot.result));
+        out.line(hash_line);
     }
 
     /// `repeat` is the command line that repeats the random faults, if the server has any.

@@ -206,7 +206,7 @@ impl Session {
             super::replay::print_story(&story, arguments, out);
             out.line("");
             verdict.summary.iter().for_each(|line| out.line(line));
-            out.line(&super::run::hash_line(ready, result));
+            out.line(&report::hash_line(ready, result));
             out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
                 Some(_) => "the replay has the recorded hash".to_owned(),
                 None => "the replay has the recorded hashes up to the last checkpoint".to_owned(),

@@ -1,11 +1,10 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
 use super::faults::{Generator, Schedule};
-use super::history::{ClusterHistory, History};
+use super::history::History;
 use super::plan::{Plan, brokers_of};
 use super::processes::{Output, Program};
 use super::server::{self, Event, Options, Stopped};
-use super::simulated::InFile;
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
@@ -47,14 +46,7 @@ pub(crate) fn run(
     let mut on_event = |event: Event<'_>| match event {
         Event::Ready(_) => {}
         Event::Warning(warning) => warnings.push(warning),
-        Event::Ended { snapshot, faults, .. } => {
-            let recording = InFile { path: program.session_file(), cluster: clusters.len() };
-            clusters.push(ClusterHistory {
-                faults,
-                recording: Some(Box::new(recording)),
-                ..snapshot.history()
-            });
-        }
+        Event::Ended { history, .. } => clusters.push(*history),
     };
     let mut host = start_host(plan, seed)?;
     let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;

@@ -4,12 +4,14 @@ use super::main_loop::{End, Server, Shared};
 use super::options::{Event, Options, Stopped};
 use crate::gateway::Gateway;
 use crate::harness::faults::Injector;
+use crate::harness::history::{ClusterHistory, Recording};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::processes::Instances;
-use crate::harness::simulated::Simulated;
 use crate::harness::simulated::record::Writer;
+use crate::harness::simulated::{InFile, Simulated};
 use kafka::collections::Collect;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report::hash_line;
 use simulator::scenarios::validate::ValidScenario;
 
 /// Serves the cluster of `setup` until the host, the service or `options` end that. `ready` is its validated scenario.
@@ -23,6 +25,7 @@ pub(crate) fn serve<'a>(
     options: &'a Options<'a>,
     report: &'a mut dyn FnMut(Event<'_>),
 ) -> Result<Stopped, Problem> {
+    assert_eq!(setup.resets, 0, "the clusters of a session file are counted from its start");
     let service = ServicePlan::of(ready);
     assert_eq!(service.is_some(), options.program.is_some(), "the `service` step starts the program");
     let mut writer =
@@ -49,14 +52,24 @@ pub(crate) fn serve<'a>(
         if let Some(warning) = writer.as_mut().and_then(Writer::take_warning) {
             (shared.report)(Event::Warning(warning));
         }
+        let recording = options.record.clone().map(|path| InFile { path, cluster: setup.resets as usize });
+        let ended = Event::Ended {
+            history: Box::new(ClusterHistory {
+                faults,
+                recording: recording.map(|file| Box::new(file) as Box<dyn Recording>),
+                ..snapshot.history()
+            }),
+            hash_line: hash_line(&snapshot.ready, &snapshot.result),
+            is_reset: matches!(end, End::Reset(_)),
+        };
         match end {
             End::Failed(problem) => return Err(problem),
             End::Stopped(stopped) => {
-                (shared.report)(Event::Ended { snapshot: &snapshot, is_reset: false, faults });
+                (shared.report)(ended);
                 return Ok(stopped);
             }
             End::Reset(caller) => {
-                (shared.report)(Event::Ended { snapshot: &snapshot, is_reset: true, faults });
+                (shared.report)(ended);
                 shared.resetter = Some(caller);
                 shared.gateway.reset();
                 setup.resets += 1;

@@ -2,9 +2,8 @@
 
 use crate::gateway::Addresses;
 use crate::harness::faults::Generator;
-use crate::harness::history::Fault;
+use crate::harness::history::ClusterHistory;
 use crate::harness::processes::Program;
-use crate::harness::simulated::Snapshot;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
@@ -30,10 +29,10 @@ pub(crate) enum Event<'a> {
     Warning(String),
     /// A cluster has ended, because of a reset or because the server stops.
     Ended {
-        snapshot: &'a Snapshot,
+        history: Box<ClusterHistory>,
+        /// The line with which a replay of the cluster's session ends.
+        hash_line: String,
         is_reset: bool,
-        /// The random faults that were injected into this cluster.
-        faults: Vec<Fault>,
     },
 }
 

@@ -46,6 +46,21 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
     render_story(ready, &result.era, &result.world, ending, explanations.collect(), zoom, color)
 }
 
+/// Returns the last line of the story, with the hash of the run.
+pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
+    format!(
+        "trial {version}  {file_hash:016x}  era {kafka_release}  seed {seed}  hash {run_hash:016x}  \
+         {event_count} events  {millis} ms of virtual time",
+        version = env!("CARGO_PKG_VERSION"),
+        file_hash = ready.parsed.source.hash(),
+        kafka_release = result.era,
+        seed = result.seed,
+        run_hash = result.hash,
+        event_count = result.events,
+        millis = result.virtual_millis(),
+    )
+}
+
 /// Returns the lines that end the story of a run: first the effect on clients, and then the verdict.
 pub fn summary(result: &RunResult) -> Vec<String> {
     let experience = result.experience();
