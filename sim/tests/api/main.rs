@@ -7,7 +7,7 @@
 //!
 //! To publish new items on purpose, set `TRIAL_RELEASE_API=1`. If nothing is broken, that adds them to `released.tsv`.
 //!
-//! Documenting both crates takes a minute, so the test is ignored by default. CI runs it with `-- --ignored`.
+//! Documenting all crates takes a minute, so the test is ignored by default. CI runs it with `-- --ignored`.
 
 mod renamed;
 mod signature;
@@ -16,13 +16,18 @@ mod surface;
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
-use surface::{Members, Surface};
+use surface::{Library, Members, Surface};
 
 /// The most names that `cargo doc` may show for both libraries together, including fields, variants and methods.
 const MOST_DOCUMENTED: usize = 150;
 
 /// Runs rustdoc on the `packages` of a Cargo workspace, and returns rustdoc's JSON output for each of the `libraries`.
-fn document(workspace: &Path, packages: &[&str], libraries: &[&str], target: &Path) -> Vec<Value> {
+fn document<const N: usize>(
+    workspace: &Path,
+    packages: &[&str],
+    libraries: [&str; N],
+    target: &Path,
+) -> [Value; N] {
     let output = Command::new(env!("CARGO"))
         .args(["doc", "--quiet", "--no-deps", "--lib", "--all-features", "--target-dir"])
         .arg(target)
@@ -33,26 +38,29 @@ fn document(workspace: &Path, packages: &[&str], libraries: &[&str], target: &Pa
         .output()
         .expect("Cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let read = |library: &&str| {
+    let read = |library: &str| {
         let text = std::fs::read_to_string(target.join(format!("doc/{library}.json")));
         serde_json::from_str(&text.expect("rustdoc has written JSON")).expect("the JSON can be read")
     };
-    libraries.iter().map(read).collect()
+    libraries.map(read)
 }
 
-fn surface_of(crates: &[Value], members: Members) -> Surface {
+fn surface_of(crates: &[Library], members: Members) -> Surface {
     let mut surface = Surface::new();
     crates.iter().for_each(|json| surface::add_crate(&mut surface, json, members));
     surface
 }
 
 #[test]
-#[ignore = "documents both crates"]
+#[ignore = "documents all crates"]
 fn nothing_released_is_removed_or_changed() {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
     // Run rustdoc in the workspace's target directory, to reuse Cargo's earlier work on the dependencies.
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
-    let crates = document(package, &["trial-kafka", "trial"], &["kafka", "trial"], target);
+    let packages = ["trial-kafka", "trial-simulator", "trial"];
+    let [kafka, simulator, trial] = document(package, &packages, ["kafka", "simulator", "trial"], target);
+    let crates =
+        [Library { json: kafka, internal: None }, Library { json: trial, internal: Some(simulator) }];
     let record = package.join("tests/api/released.tsv");
     let mut released = surface::from_text(&std::fs::read_to_string(&record).expect("the record is there"));
     assert!(released.contains_key("trial::explore"), "the record lists the library");
@@ -85,13 +93,14 @@ fn surface_of_source(source: &str, members: Members) -> Surface {
     surface_of(&document_source(source), members)
 }
 
-fn document_source(source: &str) -> Vec<Value> {
+fn document_source(source: &str) -> [Library; 1] {
     let folder = tempfile::tempdir().expect("a directory");
     let manifest =
         "[package]\nname = \"sample\"\nedition = \"2024\"\n[lib]\npath = \"lib.rs\"\n[workspace]\n";
     std::fs::write(folder.path().join("Cargo.toml"), manifest).expect("the manifest is written");
     std::fs::write(folder.path().join("lib.rs"), source).expect("the source is written");
-    document(folder.path(), &["sample"], &["sample"], &folder.path().join("target"))
+    document(folder.path(), &["sample"], ["sample"], &folder.path().join("target"))
+        .map(|json| Library { json, internal: None })
 }
 
 #[test]

@@ -11,7 +11,7 @@ pub type Surface = BTreeMap<String, BTreeSet<String>>;
 /// promise (`docs/promises.md`) does not count such additions as breaking changes.
 const MAY_GROW: [&str; 4] = ["src/messages/", "src/note/", "src/rules/", "src/config/"];
 
-/// The last paragraph of the documentation of an item that is public only because the other library needs it.
+/// The last paragraph of the documentation of an item that is public only because another package needs it.
 const INTERNAL: &str = "Internal: not covered by the compatibility promise.";
 
 /// Compiler-implemented traits that the API compatibility check ignores, because programs do not rely on them.
@@ -29,14 +29,41 @@ pub enum Members {
     UnderOnePath,
 }
 
-/// Adds the public items in one crate's rustdoc JSON to `surface`, the listing of the public API.
-pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
-    let walker = Walker::of(json);
+/// The rustdoc JSON of one library.
+pub struct Library {
+    pub json: Value,
+    /// The JSON of an internal crate whose items the library re-exports. They count as its own.
+    pub internal: Option<Value>,
+}
+
+/// A public item under one of its paths.
+struct Public<'a> {
+    path: String,
+    item: &'a Value,
+    /// The walker of the crate that defines the item.
+    walker: Walker<'a>,
+}
+
+impl Library {
+    /// Returns the public items that `counts` accepts, shortest path first.
+    fn public_items(&self, counts: &dyn Fn(&Value) -> bool) -> Vec<Public<'_>> {
+        let walker = Walker { internal: self.internal.as_ref(), ..Walker::of(&self.json) };
+        let root = walker.item(&self.json["root"]);
+        let mut found = Vec::new();
+        walker.find_public(root, text(&root["name"]), counts, &mut found);
+        found.sort_by(|one, other| (one.path.len(), &one.path).cmp(&(other.path.len(), &other.path)));
+        found
+    }
+}
+
+/// Adds the public items of a library to `surface`, the listing of the public API.
+pub fn add_crate(surface: &mut Surface, library: &Library, members: Members) {
     let mut described = BTreeSet::new();
-    for (path, item) in walker.public_items(&json["root"], &is_promised) {
+    for Public { path, item, walker } in library.public_items(&is_promised) {
         let facts = surface.entry(path).or_default();
         facts.insert(walker.declaration(item, walker.writer));
-        if described.insert(item["id"].as_u64()) || members == Members::UnderEveryPath {
+        // An id is unique only within its crate, so the address identifies the item.
+        if described.insert(std::ptr::from_ref(item)) || members == Members::UnderEveryPath {
             walker.add_members(item, members, facts);
         }
     }
@@ -44,13 +71,12 @@ pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
 
 /// Returns the names that `cargo doc` shows for one crate: its items, and their fields, variants and methods. An item
 /// with several paths is listed once.
-pub fn documented(json: &Value) -> BTreeSet<String> {
-    let walker = Walker::of(json);
+pub fn documented(library: &Library) -> BTreeSet<String> {
     let is_shown = |item: &Value| !item["attrs"].to_string().contains("#[doc(hidden)]");
     let mut seen = BTreeSet::new();
     let mut names = BTreeSet::new();
-    for (path, item) in walker.public_items(&json["root"], &is_shown) {
-        if !seen.insert(item["id"].as_u64()) {
+    for Public { path, item, walker } in library.public_items(&is_shown) {
+        if !seen.insert(std::ptr::from_ref(item)) {
             continue;
         }
         let shown = |ids: &'_ Value| -> Vec<&Value> {
@@ -80,22 +106,33 @@ fn is_promised(item: &Value) -> bool {
     !text(&item["docs"]).ends_with(INTERNAL)
 }
 
+#[derive(Copy, Clone)]
 struct Walker<'a> {
+    /// See [`Library::internal`].
+    internal: Option<&'a Value>,
     index: &'a Value,
     writer: Writer<'a>,
 }
 
 impl<'a> Walker<'a> {
     fn of(json: &'a Value) -> Walker<'a> {
-        Walker { index: &json["index"], writer: Writer { paths: &json["paths"], self_type: None } }
+        Walker {
+            internal: None,
+            index: &json["index"],
+            writer: Writer { paths: &json["paths"], self_type: None },
+        }
     }
 
-    /// Returns the public items that `counts` accepts, with their paths, shortest path first.
-    fn public_items(&self, root: &Value, counts: &dyn Fn(&Value) -> bool) -> Vec<(String, &'a Value)> {
-        let (root, mut found) = (self.item(root), Vec::new());
-        self.find_public(root, text(&root["name"]), counts, &mut found);
-        found.sort_by(|(one, _), (other, _)| (one.len(), one).cmp(&(other.len(), other)));
-        found
+    /// Returns the item that a `use` names, and the walker of its crate. Returns `None` for an item of another library.
+    fn resolve(&self, id: &Value) -> Option<(&'a Value, Walker<'a>)> {
+        if !self.item(id).is_null() {
+            return Some((self.item(id), *self));
+        }
+        let wanted = &self.writer.paths[id.to_string()];
+        let walker = Walker::of(self.internal?);
+        let is_it = |known: &Value| known["path"] == wanted["path"] && known["kind"] == wanted["kind"];
+        let (id, _) = walker.writer.paths.as_object()?.iter().find(|(_, known)| is_it(known))?;
+        Some((walker.index.get(id)?, walker))
     }
 
     /// Returns the rustdoc item with this id, or JSON null if the item is private or in another crate.
@@ -113,26 +150,27 @@ impl<'a> Walker<'a> {
         module: &'a Value,
         path: &str,
         counts: &dyn Fn(&Value) -> bool,
-        found: &mut Vec<(String, &'a Value)>,
+        found: &mut Vec<Public<'a>>,
     ) {
         for child in self.children(&module["inner"]["module"]["items"]).filter(|child| counts(child)) {
-            let (name, item) = match tagged(&child["inner"]) {
+            let (name, (item, walker)) = match tagged(&child["inner"]) {
                 ("use", import) if import["is_glob"] == true => {
-                    self.find_public(self.item(&import["id"]), path, counts, found);
+                    if let Some((module, walker)) = self.resolve(&import["id"]) {
+                        walker.find_public(module, path, counts, found);
+                    }
                     continue;
                 }
-                ("use", import) if self.item(&import["id"]).is_null() => (&import["name"], child),
-                ("use", import) => (&import["name"], self.item(&import["id"])),
-                _ => (&child["name"], child),
+                ("use", import) => (&import["name"], self.resolve(&import["id"]).unwrap_or((child, *self))),
+                _ => (&child["name"], (child, *self)),
             };
             if !counts(item) {
                 continue;
             }
             let path = format!("{path}::{}", text(name));
             if tagged(&item["inner"]).0 == "module" {
-                self.find_public(item, &path, counts, found);
+                walker.find_public(item, &path, counts, found);
             }
-            found.push((path, item));
+            found.push(Public { path, item, walker });
         }
     }
 

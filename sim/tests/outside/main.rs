@@ -150,6 +150,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "-p",
         "trial-kafka",
         "-p",
+        "trial-simulator",
+        "-p",
         "trial-supervisor",
         "-p",
         "trial",
@@ -159,8 +161,12 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "--target-dir",
     ];
     cargo(repository(), &[&packages[..], &[&target.display().to_string()]].concat());
-    let [core, supervisor, trial] = ["trial-kafka", "trial-supervisor", "trial"].map(unpacked);
-    assert!(core.join("src/wire/messages.tsv").is_file() && trial.join("src/serve/openapi.json").is_file());
+    let [core, simulator, supervisor, trial] =
+        ["trial-kafka", "trial-simulator", "trial-supervisor", "trial"].map(unpacked);
+    assert!(
+        core.join("src/wire/messages.tsv").is_file()
+            && trial.join("src/gateway/control/openapi.json").is_file()
+    );
     for package in [&core, &trial] {
         for file in ["README.md", "LICENSE"] {
             assert!(package.join(file).is_file(), "{} has no {file}", package.display());
@@ -170,7 +176,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         !core.join("scenarios").exists() && trial.join("scenarios/truncation/high-watermark.json").is_file()
     );
     let patch = format!(
-        "\n[patch.crates-io]\ntrial-kafka = {{ path = {core:?} }}\ntrial-supervisor = {{ path = {supervisor:?} }}\n"
+        "\n[patch.crates-io]\ntrial-kafka = {{ path = {core:?} }}\ntrial-simulator = {{ path = {simulator:?} }}\n\
+         trial-supervisor = {{ path = {supervisor:?} }}\n"
     );
     // Disable the default features: no example needs Trial's command line, which adds a third to the compile time.
     let from = format!("path = {:?}, default-features = false", trial.display().to_string());

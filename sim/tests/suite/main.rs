@@ -39,6 +39,7 @@ mod hints;
 #[path = "../json_files/mod.rs"]
 mod json_files;
 mod kernel;
+mod layers;
 mod library;
 mod load_plans;
 mod log_cases;

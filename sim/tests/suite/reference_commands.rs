@@ -103,8 +103,8 @@ fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
 
 #[test]
 fn the_page_of_the_control_api_matches_its_openapi_document() {
-    let api: Value =
-        serde_json::from_str(include_str!("../../src/serve/openapi.json")).expect("the file is JSON");
+    let api: Value = serde_json::from_str(include_str!("../../src/gateway/control/openapi.json"))
+        .expect("the file is JSON");
     let text_of =
         |part: &Value| part["description"].as_str().map(|text| format!("{text}\n\n")).unwrap_or_default();
     let mut body = String::from("\n## Routes\n");

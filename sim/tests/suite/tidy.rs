@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-fn root() -> &'static Path {
+pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace")
 }
 
 /// Returns the path (relative to the repository) and the text of every file with this extension under `directory`.
-fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
+pub fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
     let found = crate::json_files::with_extension(&root().join(directory), extension);
     let text = |path: PathBuf| {
         let name = path
@@ -21,22 +21,28 @@ fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
 }
 
 fn sources() -> Vec<(String, String)> {
-    let all: Vec<(String, String)> = ["src", "sim/src", "sim/tests", "sim/benches", "supervisor"]
-        .into_iter()
-        .flat_map(|directory| files(directory, "rs"))
-        .collect();
+    let all: Vec<(String, String)> =
+        ["src", "simulator/src", "sim/src", "sim/tests", "sim/benches", "supervisor"]
+            .into_iter()
+            .flat_map(|directory| files(directory, "rs"))
+            .collect();
     assert!(all.len() > 50, "too few source files were found");
     all
 }
 
+/// Returns the files of the three libraries.
+fn product_sources() -> impl Iterator<Item = (String, String)> {
+    ["src", "simulator/src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"))
+}
+
 /// The text of a file before its inline test module.
-fn without_tests(text: &str) -> &str {
+pub fn without_tests(text: &str) -> &str {
     let is_inline = |at: &usize| text[*at..].lines().nth(1).is_some_and(|line| line.ends_with('{'));
     let end = text.match_indices("#[cfg(test)]\nmod ").map(|(at, _)| at).find(is_inline);
     &text[..end.unwrap_or(text.len())]
 }
 
-fn nothing(found: Vec<String>, what: &str) {
+pub fn nothing(found: Vec<String>, what: &str) {
     assert!(found.is_empty(), "{what}:\n  {}", found.join("\n  "));
 }
 
@@ -52,27 +58,28 @@ fn no_file_is_longer_than_700_lines() {
 #[test]
 fn every_source_folder_is_listed_in_the_architecture() {
     let map = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md can be read");
-    let all = ["src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"));
+    let all = product_sources();
     let folder =
         |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
     let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
     assert!(folders.len() > 20, "too few folders were found: {folders:?}");
-    // A subfolder of the simulator is listed in the row of its part, relative to that part.
+    // Outside the core, a subfolder is listed in the row of its part, relative to that part.
     let is_in_its_row = |folder: &str| {
-        let Some((part, rest)) = folder.strip_prefix("`sim/src/").and_then(|path| path.split_once('/'))
-        else {
+        let Some((part, rest)) = folder.split_once("/src/").and_then(|(_, path)| path.split_once('/')) else {
             return false;
         };
-        let row = map.lines().find(|line| line.starts_with(&format!("| `{part}/` |")));
-        row.is_some_and(|row| rest == "`" || row.contains(&format!("`{rest}")))
+        let mut rows = map.lines().filter(|line| line.starts_with(&format!("| `{part}/` |")));
+        rows.any(|row| rest == "`" || row.contains(&format!("`{rest}")))
     };
     // Test folders need not be listed in `ARCHITECTURE.md`.
     let is_missing = |folder: &String| {
         !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`")
     };
-    let parts =
-        folders.iter().filter(|folder| folder.starts_with("`sim/src/") && folder.matches('/').count() == 3);
-    assert!(parts.count() <= 12, "the simulator has too many top-level folders to show its parts");
+    for package in ["`simulator/src/", "`sim/src/"] {
+        let parts =
+            folders.iter().filter(|folder| folder.starts_with(package) && folder.matches('/').count() == 3);
+        assert!(parts.count() <= 12, "{package}` has too many top-level folders to show its parts");
+    }
     nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
 }
 
@@ -109,7 +116,12 @@ fn no_file_contains_a_machine_path() {
         for entry in std::fs::read_dir(directory).expect("the directory can be read") {
             let path = entry.expect("the entry can be read").path();
             let name = path.file_name().expect("an entry has a name");
-            if path.is_dir() && name != "target" && name != ".git" && name != "node_modules" {
+            if path.is_dir()
+                && !path.is_symlink()
+                && name != "target"
+                && name != ".git"
+                && name != "node_modules"
+            {
                 walk(&path, found);
             } else if path.is_file() && name != ".git" {
                 found.push(path);
@@ -128,165 +140,22 @@ fn no_file_contains_a_machine_path() {
     };
     let all: Vec<(String, String)> = found.into_iter().filter_map(text).collect();
     assert!(all.len() > 400, "too few files were found: {}", all.len());
-    let paths = ["work", "farm", "root", "home"].map(|directory| format!("/{directory}/"));
+    // A path gets into a file from the machine on which the file is written, so this one's directories are searched
+    // for, and the home directories of any system.
+    let own = [Some(root().to_owned()), std::env::home_dir()].into_iter().flatten();
+    let own = own.filter(|path| path.parent().is_some()).map(|path| regex::escape(&path.to_string_lossy()));
+    let directories: Vec<String> = own.chain([r"/(home|Users)/[a-z]+".to_owned()]).collect();
+    let pattern = format!(r#"(^|[ "'`=(:])({})/"#, directories.join("|"));
+    let machine_path = regex::Regex::new(&pattern).expect("the pattern is valid");
+    assert!(machine_path.is_match(&format!("see {}/src", root().display())));
+    assert!(!machine_path.is_match("see ../src/lib.rs and /proc/self"));
     let mut found = Vec::new();
     for (name, text) in all {
-        for (number, line) in text.lines().enumerate() {
-            let is_path = |path: &String| {
-                line.find(path.as_str()).is_some_and(|at| {
-                    let before = line[..at].chars().next_back();
-                    before.is_none_or(|before| !before.is_alphanumeric() && before != '.')
-                })
-            };
-            if paths.iter().any(is_path) {
-                found.push(format!("{name}:{}: {}", number + 1, line.trim()));
-            }
+        if let Some(path) = machine_path.find(&text) {
+            found.push(format!("{name}: {}", path.as_str()));
         }
     }
     nothing(found, "machine-specific paths");
-}
-
-/// The architectural layers of `src`, lowest first. A file may import from its own layer and from lower ones.
-const CORE_LAYERS: &[&[&str]] = &[
-    &["ids", "time", "phases", "partition_map", "invariant", "collections"],
-    &[
-        "era",
-        "rules",
-        "fixes",
-        "error",
-        "java_map",
-        "hash_order",
-        "common",
-        "config",
-        "messages",
-        "command",
-        "disk",
-        "log",
-        "metadata",
-    ],
-    &["note", "quota"],
-    &["node", "security"],
-    &["client"],
-    &["zookeeper"],
-    &["coordinator"],
-    &["producer"],
-    &["consumer"],
-    &["admin"],
-    &["raft"],
-    &["quorum"],
-    &["controller"],
-    &["share"],
-    &["group"],
-    &["transaction"],
-    &["broker"],
-    &["wire"],
-    &["compat"],
-    &["lib"],
-];
-
-/// The architectural layers of `sim/src`, lowest first. A file may import from its own layer and from lower ones.
-const SIMULATOR_LAYERS: &[&[&str]] = &[
-    &["base"],
-    &["engine/disk"],
-    &["engine"],
-    &["observers/checkers"],
-    &["observers/trace"],
-    &["observers/outages"],
-    &["observers/metrics"],
-    &["observers"],
-    &["simulation"],
-    &["scenarios"],
-    &["search/why"],
-    &["search/shrink"],
-    &["search/explore"],
-    &["search"],
-    &["tools"],
-    &["serve/session"],
-    &["serve"],
-    &["cli"],
-    &["compat"],
-    &["library"],
-    &["lib", "main"],
-];
-
-/// Returns the `crate::` paths that a file uses: `crate::a::{b, c::D}` gives `a/b` and `a/c/D`.
-fn named(text: &str) -> Vec<String> {
-    fn tree(rest: &str, path: &str, found: &mut Vec<String>) -> usize {
-        let word = |text: &str| text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
-        let (mut at, mut path) = (0, path.to_owned());
-        loop {
-            if rest[at..].starts_with('{') {
-                at += 1;
-                while !rest[at..].starts_with('}') {
-                    let skipped = rest[at..].find(|c: char| c.is_alphanumeric() || c == '_' || c == '}');
-                    at += skipped.expect("a list of imports ends");
-                    if !rest[at..].starts_with('}') {
-                        at += tree(&rest[at..], &path, found);
-                        at += rest[at..].find([',', '}']).expect("a list of imports ends");
-                    }
-                }
-                return at + 1;
-            }
-            let length = word(&rest[at..]);
-            path = format!("{path}/{}", &rest[at..at + length]);
-            at += length;
-            if !rest[at..].starts_with("::") {
-                found.push(path.trim_matches('/').to_owned());
-                return at;
-            }
-            at += 2;
-        }
-    }
-    let code: String =
-        text.lines().map(|line| line.split("//").next().unwrap_or(line).to_owned() + "\n").collect();
-    let mut found = Vec::new();
-    for (at, _) in code.match_indices("crate::") {
-        tree(&code[at + "crate::".len()..], "", &mut found);
-    }
-    found
-}
-
-/// The imports in `directory` that go to a higher layer. The longest matching prefix of a path decides its layer.
-fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
-    let layer_of = |path: &str| {
-        let is_prefix = |name: &&&str| {
-            path.strip_prefix(**name).is_some_and(|rest| rest.is_empty() || rest.starts_with(['/', '.']))
-        };
-        let longest = |layer: &&[&str]| layer.iter().filter(is_prefix).map(|name| name.len()).max();
-        let matching = layers.iter().enumerate().filter_map(|(index, layer)| Some((longest(layer)?, index)));
-        matching.max().map(|(_, index)| index)
-    };
-    let mut found = Vec::new();
-    for (name, text) in files(directory, "rs") {
-        let file = &name[directory.len() + 1..];
-        if file.contains("tests") || file.contains("testing") {
-            continue;
-        }
-        let Some(own) = layer_of(file) else {
-            found.push(format!("{name} is in no layer"));
-            continue;
-        };
-        // The core's modules have the released paths, so they re-export the released items of `compat`.
-        let is_re_export = |line: &&str| directory == "src" && line.starts_with("pub use crate::compat::");
-        let code: Vec<&str> = without_tests(&text).lines().filter(|line| !is_re_export(line)).collect();
-        for path in named(&code.join("\n")) {
-            // A path that is in no layer is a re-export at the crate's root, such as a released module of `compat`.
-            let layer = layer_of(&path).or(layer_of("compat").filter(|_| !path.starts_with("testing")));
-            if layer.is_some_and(|other| other > own) {
-                found.push(format!("{name} imports {path}"));
-            }
-        }
-    }
-    found
-}
-
-#[test]
-fn no_import_goes_to_a_higher_layer() {
-    assert_eq!(named("use crate::{a::{B, c::{D}}, e as f};\ncrate::g::h()"), ["a/B", "a/c/D", "e", "g/h"]);
-    let reversed: Vec<&[&str]> = CORE_LAYERS.iter().rev().copied().collect();
-    assert!(upward_imports("src", &reversed).len() > 100, "the check finds upward imports");
-    nothing(upward_imports("src", CORE_LAYERS), "upward imports, see CORE_LAYERS");
-    nothing(upward_imports("sim/src", SIMULATOR_LAYERS), "upward imports, see SIMULATOR_LAYERS");
 }
 
 #[test]
@@ -294,7 +163,7 @@ fn only_compat_stores_a_value_in_a_field_of_another_meaning() {
     // Such values are marked with a leading zero byte, as in `"\0null"`.
     let marked = regex::Regex::new(r#""\\0[a-z{]|= '\\0'"#).expect("the pattern is valid");
     let mut found = Vec::new();
-    for (name, text) in files("src", "rs").into_iter().chain(files("sim/src", "rs")) {
+    for (name, text) in product_sources() {
         if !name.contains("tests") && marked.is_match(without_tests(&text)) {
             found.push(name);
         }
@@ -328,8 +197,8 @@ fn comments_name_their_subject_and_fit_120_columns() {
 #[test]
 fn only_era_compares_releases() {
     let mut found = Vec::new();
-    for (name, text) in sources() {
-        if name == "src/era.rs" || !(name.starts_with("src") || name.starts_with("sim/src")) {
+    for (name, text) in product_sources() {
+        if name == "src/era.rs" {
             continue;
         }
         for (number, line) in without_tests(&text).lines().enumerate() {
@@ -363,7 +232,7 @@ fn only_rules_decide_by_the_values_of_a_rule() {
     }
     assert!(values.len() > 40, "too few rule values were found: {values:?}");
     let mut found = Vec::new();
-    for (name, text) in files("src", "rs").into_iter().chain(files("sim/src", "rs")) {
+    for (name, text) in product_sources() {
         if name.starts_with("src/rules") || name.contains("tests") {
             continue;
         }
@@ -478,7 +347,7 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
     let after = manifest.split("[dependencies]").nth(1).expect("the manifest has dependencies");
     let dependencies = after.split("\n[").next().unwrap_or(after);
     let names: Vec<&str> =
-        dependencies.lines().filter_map(|line| line.split('=').next()).map(str::trim).collect();
+        dependencies.lines().filter_map(|line| line.split(['=', '.']).next()).map(str::trim).collect();
     for name in names.into_iter().filter(|name| !name.is_empty() && !name.starts_with('#')) {
         let allowed = [
             "bytes",
@@ -498,7 +367,7 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
             "{name} is a new dependency of the core: it does no IO and stays small"
         );
     }
-    // The tests of the codec read frames from files.
+    // The tests of the codec decompress their frames through `std::io`.
     for (name, text) in files("src", "rs").into_iter().filter(|(name, _)| name != "src/wire/codec_tests.rs") {
         let code = without_tests(&text);
         for word in ["std::fs", "std::net", "std::thread", "std::env", "println!", "std::io"] {

@@ -166,6 +166,9 @@ struct Partition {
 
 impl Agreed {
     /// Returns the highest offset of the KRaft metadata log that any controller has known to be committed.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn committed_to(&self) -> Offset {
         self.committed_to
     }

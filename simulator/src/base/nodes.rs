@@ -206,8 +206,14 @@ pub struct Nodes {
     #[doc(hidden)]
     pub now: Time,
     /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub agreed: Option<Arc<Agreed>>,
     /// In `trial serve`, the node that stands for all real clients. All later nodes are real clients or operators.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub all_clients: Option<NodeId>,
 }
 
@@ -219,6 +225,9 @@ impl Nodes {
     }
 
     /// Returns the node that stands for all real clients, and then the node of each.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn external(&self) -> impl Iterator<Item = NodeId> {
         let end = self.slots.len() as u16;
         (self.all_clients.map_or(end, |first| first.0)..end)
@@ -227,6 +236,9 @@ impl Nodes {
     }
 
     /// Returns the nodes that run admin commands. Only `trial serve` can have more than one.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn operators(&self) -> impl Iterator<Item = NodeId> {
         (0..self.slots.len() as u16).map(NodeId).filter(|node| self.is_operator(*node))
     }
@@ -359,6 +371,9 @@ impl Nodes {
     }
 
     /// Returns the id and the node of every KRaft controller.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn controller_nodes(&self) -> impl Iterator<Item = (BrokerId, NodeId)> {
         self.controllers().filter_map(|(node, _)| match &*self.slot(node).process {
             Process::Controller(server) => Some((server.id(), node)),

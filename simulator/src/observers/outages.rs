@@ -80,6 +80,8 @@ impl Outage {
 pub struct Outages {
     partitions: Arc<PartitionMap<Partition>>,
     readers: Readers,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub errors: ClientErrors,
     blocked_elections: BlockedElections,
     /// Whether any network link between two nodes is cut.
@@ -211,6 +213,9 @@ impl Outages {
     }
 
     /// Returns each reason why the cluster could not elect a leader while a partition had none.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn blocked_elections(&self, now: Time) -> BTreeSet<NoElection> {
         self.blocked_elections.all(now)
     }

@@ -62,11 +62,17 @@ impl World {
     }
 
     /// Sets the part of a record that holds its id (`--record-id`). Call this before the first request.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn set_record_id(&mut self, record_id: RecordId) {
         self.checks.set_record_id(record_id);
     }
 
     /// Adds a report of the user's application (`POST /report`) to the earlier ones. An invalid report changes nothing.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn report_application(&mut self, json: &str) -> Result<(), String> {
         self.checks.report_application(json)
     }

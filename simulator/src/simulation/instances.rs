@@ -227,6 +227,9 @@ impl World {
     }
 
     /// Applies the faults that have found their request, and takes the oldest change that the harness has not seen.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn next_instance_change(&mut self) -> Option<(InstanceId, Change)> {
         while let Some((id, fault, moment)) = self.instances.aimed.pop_front() {
             self.hit_instance(id, fault, Some(moment));
@@ -235,6 +238,9 @@ impl World {
     }
 
     /// Adds a line about an instance to the story. It does not change the run.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn remark_on_instance(&mut self, id: InstanceId, text: &str) {
         let (Some(one), last) = (self.instances.all.get(&id), EventId(self.events() - 1)) else { return };
         self.recorder.on_remark(
@@ -246,6 +252,9 @@ impl World {
     }
 
     /// Notes that an instance which has ended is not started again, so that a step can add one with its number.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn retire_instance(&mut self, id: InstanceId) {
         let instance = self.instances.get(id);
         assert_eq!(instance.state, State::Down, "{id} has ended");
@@ -281,6 +290,9 @@ impl World {
     }
 
     /// Records what has happened to the process of an instance, and changes the status of its node as one event.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_instance(&mut self, id: InstanceId, what: What, moment: Option<Moment>) {
         let instance = self.instances.get(id);
         let node = instance.node;

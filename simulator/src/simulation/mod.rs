@@ -92,10 +92,20 @@ pub struct World {
     failed_logins: BTreeMap<Arc<str>, u64>,
     /// The state of the simulation kernel: the event queue, the network, the machines, and the hash of all events so
     /// far.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub kernel: Kernel,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub request_faults: request_faults::RequestFaults,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub instances: instances::Instances,
     /// What has happened to clients and instances, oldest first.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub incidents: Vec<incidents::Incident>,
 }
 
@@ -266,6 +276,9 @@ impl World {
 
     /// Returns a counter that increases when the parts of the cluster state selected by `looks_at` change. A caller
     /// that waits for a condition on those parts can skip re-evaluating the condition until the counter increases.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn version(&self, looks_at: LooksAt) -> u64 {
         // Metadata changes must increase the returned counter in both ZooKeeper and KRaft mode. `kernel.changes` covers
@@ -352,6 +365,9 @@ impl World {
 
     /// Returns whether a real client waits for a response on a connection that the broker no longer has, as after a
     /// power failure.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn has_half_open_request(&self) -> bool {
         use crate::engine::net::connection::{AcceptorEnd, OpenerEnd};
         self.kernel.network.connections.all().any(|connection| {
@@ -369,6 +385,9 @@ impl World {
 
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn submit(&mut self, node: NodeId, command: NodeCommand) {
         let now = self.nodes.now;
         let cause = self.kernel.scheduler.cause;

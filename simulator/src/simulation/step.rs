@@ -35,6 +35,9 @@ impl World {
     /// Handles the next simulator event like `step`, but does not advance madsim's clock. Madsim is the deterministic
     /// async runtime that hosts the simulation. Use this method to handle many events in a row, and then advance that
     /// clock once.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
         self.kernel.turns_to(Category::Kernel);
         loop {
@@ -201,6 +204,9 @@ impl World {
 
     /// Schedules the next time at which a node's process runs, to handle a queued input or an expired timer. A process
     /// that is down or paused is not scheduled.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn reschedule(&mut self, node: NodeId) {
         let index = usize::from(node.0);

@@ -67,8 +67,14 @@ pub struct Audit {
     /// still holds a value for the key.
     pub missed_tombstones: Vec<MissedTombstone>,
     /// What has become of the records that a test of a real application has reported.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub application: Option<super::external::ApplicationAccount>,
     /// What has become of the records in each share group.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub shares: Vec<super::share::account::ShareAccount>,
 }
 
@@ -200,6 +206,9 @@ impl Audit {
     }
 
     /// Returns the lost records, each with the setting or fault that allows the loss (such as `acks=1`), if any.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn losses(&self) -> impl Iterator<Item = (&AuditedRecord, Option<&'static str>)> {
         self.lost.iter().filter_map(|record| match record.fate {
             RecordFate::Lost { declared, .. } => Some((record, declared)),

@@ -157,8 +157,13 @@ pub struct Timeline {
     pub done: Vec<Done>,
     /// The requests and responses that nodes sent during the run, in the order in which they were sent.
     pub messages: Messages,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub details: details::Details,
     /// The events after which all metrics were read.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub samples: Vec<EventId>,
     states_version: Option<u64>,
     /// The number of readings of metrics that were left out since the last one, because the cluster is large.

@@ -301,6 +301,8 @@ impl Recorder {
         }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn presentation(&self) -> &Presentation {
         &self.presentation
     }

@@ -117,6 +117,9 @@ pub struct Names {
     /// steps of the scenario.
     pub(in crate::scenarios) generated_keys: u32,
     /// The consumers that a step makes share consumers.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub share_consumers: BTreeSet<String>,
     /// The users that steps give to clients when they restart them.
     pub(in crate::scenarios) later_users: BTreeSet<String>,
@@ -144,6 +147,9 @@ pub struct Names {
     /// The brokers that `add_broker` steps add. They are not in `brokers`.
     pub(in crate::scenarios) added_brokers: Vec<BrokerName>,
     /// The name and the `broker.rack` of each broker that has one.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub racks: Vec<(String, String)>,
     /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,
@@ -221,11 +227,17 @@ impl Names {
     }
 
     /// Returns whether the scenario has `machines`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn has_machines(&self) -> bool {
         !self.with_machine.is_empty()
     }
 
     /// Returns the topic with the brokers' defaults filled in for a missing partition count or replication factor.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn with_defaults(&self, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if spec.assignment.is_none() {
@@ -439,11 +451,17 @@ impl Names {
     }
 
     /// Returns the client with this name.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn client(&self, name: &str) -> Option<&Client> {
         self.clients.iter().find(|client| client.name == name)
     }
 
     /// Returns whether the client with this name is a producer.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn is_producer(&self, name: &str) -> bool {
         self.client(name).is_some_and(|client| client.kind == ClientKind::Producer)
     }

@@ -398,6 +398,9 @@ impl Table<Setting> {
 
 impl<T> Table<T> {
     /// Appends `name` and its `value` to this map, and removes any earlier entry with that name.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn put(&mut self, name: &str, value: T) {
         self.0.retain(|(known, _)| known != name);
         self.0.push((name.to_owned(), value));

@@ -80,6 +80,9 @@ impl RunResult {
     }
 
     /// Computes the latency of the run's producers, and the latency, lag and progress of its consumers.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn experience(&self) -> Experience {
         Experience::of(&self.world, &self.audit)
     }

@@ -50,6 +50,9 @@ impl Source {
 
     /// Reads a file like [`Source::read_as`]. A file that is neither UTF-8 nor UTF-16 is decoded with `other_encoding`,
     /// if that is given.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn read_with(
         path: &FilePath,
         kind: &str,

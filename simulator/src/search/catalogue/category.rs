@@ -42,6 +42,9 @@ impl BugCategory {
     }
 
     /// Returns the profiles that the trials use for this category of bugs.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn fault_profiles(self) -> &'static [Profile] {
         match self {
             BugCategory::Replication => {
@@ -127,6 +130,9 @@ impl BugCategory {
 
     /// Returns the Kafka releases in which trials are run for this category of bugs. If consecutive releases behave
     /// identically, only the newest of them is included.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn tested_releases(self) -> Vec<Release> {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
@@ -134,6 +140,9 @@ impl BugCategory {
     /// Returns the Kafka release whose trials also count for `release`. Consecutive releases that behave identically
     /// for this category of bugs are tested only once, in the newest of them. Returns `None` if the category does not
     /// cover `release`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn tested_release_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()
@@ -160,9 +169,8 @@ mod tests {
         for category in BugCategory::ALL {
             let tested = category.tested_releases();
             let releases = category.releases();
-            assert!(releases.iter().all(|release| {
-                category.tested_release_of(*release).is_some_and(|results| tested.contains(&results))
-            }));
+            assert_eq!(category.alike().concat(), releases);
+            assert_eq!(category.tested_release_of(releases[0]), Some(tested[0]));
             assert_eq!(tested.last(), releases.last());
         }
         assert_eq!(BugCategory::of("pre-vote"), BugCategory::Quorum);

@@ -48,6 +48,9 @@ impl Found {
     ///
     /// # Errors
     /// If the file cannot be written.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn save_failure(&self, outcome: &Outcome, failure: &Failure) -> Result<PathBuf, Problem> {
         self.save(&name(failure), &titled(outcome, failure))
     }
@@ -57,6 +60,9 @@ impl Found {
     ///
     /// # Errors
     /// If the file cannot be written.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn save(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
         let text = write(scenario);
         let mut path = self.directory.join(format!("{name}.json"));

@@ -20,6 +20,9 @@ impl Known {
 
     /// Returns sentences that describe the known Kafka bug, say which clusters do not have it, and link to its
     /// evidence.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn sentences(&self) -> Vec<String> {
         let affected_releases = match self.end {
             End::Never => "The newest release that Trial simulates has this flaw.".to_owned(),

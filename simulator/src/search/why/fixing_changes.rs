@@ -152,6 +152,9 @@ pub enum Reason {
 
 impl Reason {
     /// Returns the changes that prevent the test case's failure, or `None` if no such changes were found.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn fix(&self) -> Option<&FixingChanges> {
         match self {
             Reason::MendedBy(fix) => Some(fix),

@@ -85,6 +85,9 @@ impl Records {
     }
 
     /// Returns the final state of each produced record.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn all(&self) -> impl Iterator<Item = AuditedRecord> {
         self.pairs().map(|(send, account)| AuditedRecord::of(send, account))
     }

@@ -33,12 +33,18 @@ fn sends_by_offset(audit: &Audit) -> BTreeMap<(TopicPartition, Offset), (Offset,
 
 impl Checks {
     /// Makes the run keep what [`Checks::end_to_end_latency`] needs. Call this before the run starts.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn keep_processing_times(&mut self) {
         Arc::make_mut(&mut self.consumption.0).processing_times = Some(Vec::new());
     }
 
     /// Returns the time from `send()` to processing, for each record and each of its readers. A record that still waits
     /// for its acknowledgement or for its reader counts with its time so far.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn end_to_end_latency(&self, audit: &Audit, readers: &[ReaderFigures], now: Time) -> Histogram {
         let times =
             self.consumption.0.processing_times.as_ref().expect("the run has kept the times of processing");

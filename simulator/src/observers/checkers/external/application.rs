@@ -180,17 +180,26 @@ impl Checks {
     }
 
     /// Sets the findings that fail the verdict in addition to losses.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn set_fail_on(&mut self, fail_on: BTreeSet<FailOn>) {
         self.external.application.fail_on = fail_on;
     }
 
     /// Stores whether the server has reached its memory limit. If so, the ids of most deleted records are forgotten.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn set_memory_full(&mut self, is_full: bool) {
         self.external.application.is_memory_full = is_full;
         self.external.application.forget_oldest_deleted();
     }
 
     /// Returns the id of a record in an acknowledged batch. `index` is the position of the record in the batch.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn record_id_in(&self, send: SendId, index: usize) -> Option<&str> {
         self.external.application.ids.get(&send)?.get(index)?.as_deref()
     }
@@ -208,6 +217,9 @@ impl Checks {
     }
 
     /// Returns the groups that exist or have existed, and those that a client has tried to join or to commit for.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn known_groups(&self) -> BTreeSet<&str> {
         let (stored, joined) =
             (self.groups.all().map(|(name, _)| name), self.external.application.subscriptions.keys());
@@ -215,6 +227,9 @@ impl Checks {
     }
 
     /// Returns the topics that exist or have existed, except Kafka's internal ones.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn known_topics(&self) -> BTreeSet<&str> {
         let partitions = self.history.partitions().chain(self.external.deleted_after.keys().copied());
         partitions.map(|of| of.topic.name()).filter(|topic| !is_internal(topic)).collect_set()

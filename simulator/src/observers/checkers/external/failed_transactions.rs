@@ -102,6 +102,9 @@ impl FailedTransactions {
 
 impl Checks {
     /// Returns the transactions that have timed out and the refused commits, in a run with external clients.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn failed_transactions(&self) -> &FailedTransactions {
         &self.external.failed_transactions
     }

@@ -291,11 +291,17 @@ impl Checks {
     }
 
     /// Returns whether any external client has sent a request.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn has_external_requests(&self) -> bool {
         self.external.requests > 0
     }
 
     /// Returns the totals of the traffic of external clients.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn external_counts(&self) -> Counts {
         self.external.counts
     }

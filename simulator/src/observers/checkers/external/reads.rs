@@ -171,6 +171,9 @@ impl Checks {
     }
 
     /// Returns the offset that a group has committed for a partition.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn committed_offset(&self, group: &str, partition: TopicPartition) -> Option<Offset> {
         let seen = self.groups.get(group)?;
         let stored = seen.stored.get(&partition).map(|stored| stored.offset);

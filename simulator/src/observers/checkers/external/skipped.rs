@@ -131,6 +131,9 @@ impl Fetches {
 impl Checks {
     /// Returns the offsets that groups have committed past without fetching them. This is no violation, because a seek
     /// or an offset reset has the same effect.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn skipped_by_external_groups(&self) -> Vec<Skipped> {
         let mut all = Vec::new();
         for group in &self.external.groups {

@@ -294,11 +294,17 @@ impl SharesSeen {
 
 impl Checks {
     /// Returns each partition that a leader has loaded for a share group, with the highest start offset so far.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn shared_partitions(&self) -> impl Iterator<Item = (TopicPartition, Offset)> {
         self.shares.partitions.values().map(|seen| (seen.partition, Offset(seen.passed)))
     }
 
     /// Returns the account of each partition that a share group has read or subscribes to.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn share_accounts(&self, nodes: &Nodes) -> Vec<ShareAccount> {
         self.shares.accounts(&self.history, nodes)
     }

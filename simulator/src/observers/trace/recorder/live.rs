@@ -83,6 +83,9 @@ impl Recorder {
     }
 
     /// Adds a remark about a client's request, unless the story has it already. Returns whether the remark was added.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn say_once(&mut self, text: &str) -> bool {
         // The replay of a session with more detail has an ordinary story, which has every remark.
         let is_new = self.live.as_mut().is_none_or(|live| {
@@ -130,6 +133,9 @@ impl Recorder {
     }
 
     /// Counts the records that a response gives to a real client. `event` is the last event.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_client_response(&mut self, event: EventId, response: &Response, known: Known<'_>) {
         if let (Response::Fetch(fetch), true) = (response, self.is_live()) {
             for fetched in fetch.partitions.iter().filter(|fetched| !fetched.records.is_empty()) {
@@ -140,6 +146,9 @@ impl Recorder {
     }
 
     /// Reports an error code in the response of `broker` to a request of a real client. `event` is the last event.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_client_error(
         &mut self,
         event: EventId,

@@ -263,7 +263,7 @@ impl Leaders {
                         let kind =
                             if members.len() < old_members.len() { "IsrShrunk" } else { "IsrExpanded" };
                         // Each new ISR gets a line, so that a small one is not hidden behind larger ones.
-                        let members = format!("{:?}", members.into_iter().collect_set());
+                        let members = format!("{:?}", members.iter().collect_set());
                         (format!("{partition}: {isr}"), Similar::across_topics(kind, partition, &members, 1))
                     }
                     BrokerId::NONE => (election, of_topic("Offline", MOST)),

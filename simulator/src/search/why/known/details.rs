@@ -7,6 +7,9 @@ const TABLE: &str = include_str!("details.tsv");
 
 impl Known {
     /// Returns sentences that say where the flaw is in Kafka's source, how to see it, and how to prevent it.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn details(&self) -> Vec<String> {
         let mut rows = TABLE.lines().map(|line| line.split('\t').collect::<Vec<_>>());
         let header = rows.next().expect("the table has a header");
