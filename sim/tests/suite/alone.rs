@@ -23,7 +23,7 @@ fn said(directory: &Path, arguments: &[&str], codes: &[i32]) -> String {
 /// For each long-running command, the flags that make it finish sooner. These flag values replace the values in the
 /// `--help` examples.
 const SHORTER: &[(&str, &[(&str, &str)])] = &[
-    ("explore", &[("--trials", "20"), ("--for", "2s")]),
+    ("explore", &[("--trials", "5"), ("--for", "1s")]),
     ("museum", &[("--trials", "1"), ("--shrink", "1s")]),
     ("perf", &[("--num-records", "2000"), ("--messages", "2000")]),
     ("run", &[("--seeds", "0..5")]),

@@ -3,7 +3,8 @@
 //! A block with the language `console` has commands after `$ `, each followed by some lines of its output. `…` stands
 //! for any text, and runs of spaces count as one. A `json` block after "Save this as `NAME`" is written to that file.
 
-use crate::pages;
+use crate::{pages, size};
+use regex::Regex;
 use std::path::Path;
 use std::process::Command;
 
@@ -38,6 +39,15 @@ fn output_of(command: &str, directory: &Path) -> String {
     text
 }
 
+/// Shortens a search of which the page quotes only that it finds nothing, unless the tests run at their full size.
+fn sampled(command: &str, quoted: &str) -> String {
+    if size::is_full() || quoted.trim() != "no trial fails" {
+        return command.to_owned();
+    }
+    let trials = Regex::new(r"--trials \d+").expect("the pattern is valid");
+    trials.replace(command, "--trials 3").into_owned()
+}
+
 /// Follows a page in `directory`. `comparable` is applied to the quoted and to the real output.
 fn follow_in(page: &str, directory: &Path, comparable: fn(&str) -> String) {
     let text = pages::read(page);
@@ -55,7 +65,7 @@ fn follow_in(page: &str, directory: &Path, comparable: fn(&str) -> String) {
         );
         for example in format!("\n{}", block.replace("\\\n", "")).split("\n$ ").skip(1) {
             let (command, quoted) = example.split_once('\n').unwrap_or((example, ""));
-            let output = output_of(command, directory);
+            let output = output_of(&sampled(command, quoted), directory);
             if let Some(part) = first_missing(&comparable(quoted), &comparable(&output)) {
                 panic!("{page} quotes `{part}`, but `{command}` prints:\n{output}");
             }

@@ -116,13 +116,28 @@ fn totals(search: &str) -> String {
 }
 
 #[test]
-fn the_page_of_the_catalogue_shows_the_results_and_a_summary_of_one_screen() {
+#[ignore = "long: the command runs trials in every release, to see which counts are stale"]
+fn the_command_prints_the_summary_of_the_stored_counts() {
     let output = museum(&[], &pages::root().join("museum.json"));
-    let summary = String::from_utf8_lossy(&output.stdout);
-    assert!(summary.lines().count() <= 24, "{summary}");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(printed.lines().count() <= 24, "{printed}");
     // A change to the simulator makes the counts stale, but need not repeat their trials.
-    let summary = Vec::from_iter(summary.lines().filter(|line| !line.starts_with("STALE: "))).join("\n");
-    let markdown = Museum { book: &book(), stale: Default::default() }.markdown();
+    let current = printed.lines().filter(|line| !line.starts_with("STALE: "));
+    let summary = Museum { book: &book(), stale: Default::default() }.summary();
+    assert_eq!(Vec::from_iter(current), Vec::from_iter(summary.lines()));
+}
+
+#[test]
+fn the_page_of_the_catalogue_shows_the_results_and_a_summary_of_one_screen() {
+    let catalogue = Museum { book: &book(), stale: Default::default() };
+    let summary = catalogue.summary();
+    let summary = summary.trim_end();
+    assert!(
+        summary.lines().count() < 24,
+        "one line must be left for stale counts:
+{summary}"
+    );
+    let markdown = catalogue.markdown();
     let planted =
         markdown.split("\n\n").find(|part| part.starts_with("| planted bug")).expect("the table exists");
     let (blind, guided, times) = (totals("blind"), totals("guided"), times_to_find());

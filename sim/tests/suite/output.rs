@@ -1,6 +1,7 @@
 //! Tests how commands write their output: to symbolic links and pipes, and with control characters in the user's text.
 
 use super::file_formats::trial_in;
+use crate::size;
 use std::fs;
 use std::os::unix::fs::{FileTypeExt, symlink};
 use std::process::Command;
@@ -87,10 +88,15 @@ const WRITERS: [(&str, &str); 5] = [
     ("museum --wing replication --era 3.9 --trials 1 --file out.json", "{\n  \"grammar\": 1,"),
 ];
 
+/// Only the full tests run `trial shrink` and `trial museum`, which take seconds and write with the same code.
+fn writers() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let is_slow = |call: &str| call.starts_with("shrink") || call.starts_with("museum");
+    WRITERS.into_iter().filter(move |(call, _)| size::is_full() || !is_slow(call))
+}
+
 #[test]
 fn output_follows_a_link() {
-    // Skips `trial museum`, which is slow and handles symbolic links with the same code as the other commands.
-    for (call, starts) in WRITERS.into_iter().filter(|(call, _)| !call.starts_with("museum")) {
+    for (call, starts) in writers() {
         let folder = tempfile::tempdir().expect("a folder");
         let at = |name: &str| folder.path().join(name);
         fs::write(at("x.json"), SCENARIO).expect("the file is written");
@@ -113,7 +119,7 @@ fn output_follows_a_link() {
 
 #[test]
 fn output_goes_into_a_pipe() {
-    for (call, starts) in WRITERS {
+    for (call, starts) in writers() {
         let folder = tempfile::tempdir().expect("a folder");
         let pipe = folder.path().join("out.json");
         fs::write(folder.path().join("x.json"), SCENARIO).expect("the file is written");

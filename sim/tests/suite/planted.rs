@@ -122,7 +122,8 @@ fn each_planted_group_bug_violates_its_property() {
         let release = trial::museum::planted::wing_of(mistake).newest();
         let is_found =
             |trial: &u64| found_by(release, mistake, *trial).is_some_and(|(_, by)| by.contains(&property));
-        let found = hints::find_one(&format!("planted {mistake}"), 0..4 * TRIALS, is_found);
+        let found =
+            hints::find_one(&format!("planted {mistake} violates {property}"), 0..4 * TRIALS, is_found);
         assert!(found.is_some(), "{mistake} did not violate {property}");
     }
 }

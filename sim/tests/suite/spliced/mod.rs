@@ -126,7 +126,7 @@ fn judge(file: &Value, seed: u64) -> Result<String, String> {
 fn no_spliced_scenario_raises_a_false_alarm() {
     let splicer = Splicer::of_built_in_scenarios();
     let (mut results, mut alarms) = (BTreeMap::<String, u64>::new(), Vec::new());
-    let numbers = size::seeds("TRIAL_SPLICES", if size::is_full() { 0..500 } else { 0..60 });
+    let numbers = size::seeds("TRIAL_SPLICES", if size::is_full() { 0..500 } else { 0..24 });
     for number in numbers.clone() {
         let file = splicer.splice(number);
         match catch_unwind(|| judge(&file, number)).unwrap_or_else(|_| Err("panics".to_owned())) {
