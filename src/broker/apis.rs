@@ -22,7 +22,6 @@ use crate::messages::sasl_authenticate::SaslAuthenticateResponse;
 use crate::messages::sasl_handshake::SaslHandshakeResponse;
 use crate::messages::share_group_describe::ShareGroupDescribeResponse;
 use crate::messages::{Form, Request, Response};
-
 use crate::metadata::features;
 use crate::node::{Effect, Env, ReplyTo};
 use crate::security::Access;

@@ -18,10 +18,8 @@ use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
-
 use crate::messages::complete_alter_partition_reassignments::CompleteAlterPartitionReassignmentsResponse;
 use crate::messages::complete_elect_leaders::{CompleteElectLeadersResponse, PartitionResults};
-
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };

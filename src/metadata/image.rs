@@ -15,7 +15,6 @@ use super::records::{
 };
 use super::version::MetadataVersion;
 use crate::collections::Collect;
-
 use crate::config::StoredSettings;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,

@@ -7,7 +7,6 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::{new_topic, topic_name};
 use crate::collections::Collect;
 use crate::coordinator::is_internal;
-
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -21,7 +20,6 @@ use crate::messages::complete_delete_topics::{
     CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
 };
 use crate::messages::create_partitions::CreatePartitionsRequest;
-
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord};
 use crate::node::Env;
 use crate::rules::quorum::oversized_change::MAX_RECORDS;

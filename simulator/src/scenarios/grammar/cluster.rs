@@ -7,6 +7,7 @@
 
 use super::controllers::ControllerSettings;
 use crate::scenarios::groups::CommitsWord;
+use crate::scenarios::limits::{BROKER_ID, BROKERS, CONTROLLERS, PARTITIONS};
 use crate::scenarios::own_assignor::OwnAssignor;
 use crate::scenarios::step::{AclStep, Application, Machines, StartWord};
 use crate::scenarios::strict::{is_default, objects, words};
@@ -19,8 +20,6 @@ use serde::de::{self, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
-
-use crate::scenarios::limits::{BROKER_ID, BROKERS, CONTROLLERS, PARTITIONS};
 
 /// The simulated cluster: its nodes, topics, clients and settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]

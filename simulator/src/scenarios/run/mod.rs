@@ -70,8 +70,11 @@ pub(crate) use recovery::Passes;
 pub use result::{Aborted, RunResult, Unmet};
 pub(in crate::scenarios) use without_effect::{EffectTracker, Needs, may_miss};
 
+use crate::base::facts::MessageRuleId;
+use crate::base::spec::WorldSpec;
 use crate::engine::kernel::host::follow;
 use crate::observers::checkers::Checks;
+use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::deployments::Deployments;
 use crate::scenarios::check::several::one_for_each_node;
 use crate::scenarios::condition::Condition;
@@ -80,10 +83,6 @@ use crate::scenarios::names::Names;
 use crate::scenarios::plan::plan;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{Kind, Step, When};
-
-use crate::base::facts::MessageRuleId;
-use crate::base::spec::WorldSpec;
-use crate::observers::trace::entry::Voice;
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::{RunOptions, World};
 use groups::Applications;

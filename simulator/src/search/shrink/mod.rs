@@ -28,8 +28,6 @@ pub mod roles;
 pub mod steps;
 pub mod waits;
 
-use crate::search::why::executor::Executor;
-
 use crate::scenarios::file::Scenario;
 use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
@@ -40,6 +38,7 @@ use crate::scenarios::validate::validate;
 use crate::scenarios::write::write;
 use crate::search::why::Support;
 use crate::search::why::case::Case;
+use crate::search::why::executor::Executor;
 use crate::search::why::failure::{Failure, NEVER_ENDS};
 use crate::search::why::fixing_changes::Reason;
 use crate::search::why::search::Search;
