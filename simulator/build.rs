@@ -8,7 +8,7 @@ use std::env;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-fn main() {
+pub(crate) fn main() {
     let package = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo sets CARGO_MANIFEST_DIR"));
     let mut list = String::from("&[\n");
     if is_debug_build_in_repository(&package) {
