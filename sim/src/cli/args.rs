@@ -560,7 +560,8 @@ The counts are stored in a file, and later searches add to them. Counts are stal
 Trial that generates different plans. A search replaces stale counts if it runs at least as many trials, or if \
 you give --anew.
 Exit codes: 0 every failing trial has a known cause, 1 a failure has no known cause or (with --planted) a \
-deliberately added bug is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
+deliberately added bug is not found, 2 bad input, 130 stopped by Ctrl-C before any failure. Printing the \
+built-in counts gives 0.")]
 pub struct Museum {
     /// List each bug, each release and each planted bug, instead of the summary. The other formats always do.
     #[arg(long)]

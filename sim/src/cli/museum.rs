@@ -54,8 +54,9 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         ));
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
+    let is_built_in = arguments.file.is_none() && !file.exists();
     let mut stored = match file.exists() {
-        false if arguments.file.is_none() => ResultsFile::carried(),
+        false if is_built_in => ResultsFile::carried(),
         false if works => ResultsFile::default(),
         true if works && is_stream(file) => ResultsFile::default(),
         _ => ResultsFile::read(file)?,
@@ -131,6 +132,10 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     // output.
     if session.stopped() {
         out.error(&format!("{}\n", interrupt::message(session.done, None)));
+    }
+    // The built-in counts are not the result of any trial of the user's.
+    if is_built_in && !works {
+        return Ok(if session.stopped() { Outcome::Interrupted } else { Outcome::AsExpected });
     }
     // The command fails if a trial failed with no known cause. `--planted` adds bugs on purpose, to test the search.
     // Only with that option does a missed bug also make the command fail.

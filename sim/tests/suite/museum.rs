@@ -117,9 +117,10 @@ fn totals(search: &str) -> String {
 
 #[test]
 #[ignore = "long: the command runs trials in every release, to see which counts are stale"]
-fn the_command_prints_the_summary_of_the_stored_counts() {
-    let output = museum(&[], &pages::root().join("museum.json"));
-    let printed = String::from_utf8_lossy(&output.stdout);
+fn the_command_prints_the_summary_of_the_built_in_counts() {
+    let empty = tempfile::tempdir().expect("a directory");
+    let (code, printed, errors) = crate::file_formats::trial_in(empty.path(), &["museum"]);
+    assert_eq!(code, 0, "{errors}");
     assert!(printed.lines().count() <= 24, "{printed}");
     // A change to the simulator makes the counts stale, but need not repeat their trials.
     let current = printed.lines().filter(|line| !line.starts_with("STALE: "));
