@@ -20,8 +20,8 @@
 //! assert_eq!(new.rules.truncation.to_string(), "to-epoch-end");
 //! ```
 
-// `cargo test NAME` compiles the tests of a library in spite of `test = false`. With optimization that takes minutes, so
-// the crate is empty then. The package in `unit-tests/` runs the tests.
+// `cargo test NAME` compiles the tests of a library in spite of `test = false`. With optimization that takes minutes,
+// so the crate is empty then. The package in `unit-tests/` runs the tests.
 #![cfg(any(not(test), feature = "unit-tests", rust_analyzer))]
 
 // The modules, in reading order:
