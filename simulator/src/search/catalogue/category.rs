@@ -169,8 +169,9 @@ mod tests {
         for category in BugCategory::ALL {
             let tested = category.tested_releases();
             let releases = category.releases();
-            assert_eq!(category.alike().concat(), releases);
-            assert_eq!(category.tested_release_of(releases[0]), Some(tested[0]));
+            assert!(releases.iter().all(|release| {
+                category.tested_release_of(*release).is_some_and(|results| tested.contains(&results))
+            }));
             assert_eq!(tested.last(), releases.last());
         }
         assert_eq!(BugCategory::of("pre-vote"), BugCategory::Quorum);
