@@ -1,4 +1,4 @@
-//! The option `--fail-on`, which the commands that judge an application share.
+//! The option `--fail-on` of `trial serve`.
 
 use clap::Args;
 use simulator::observers::checkers::external::FailOn;

@@ -8,7 +8,7 @@ use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The options for SASL and TLS.
 #[derive(Args, Debug)]
@@ -62,5 +62,9 @@ impl SecurityOptions {
 
 /// Returns the user's command as the words of a command line, without passwords.
 pub(super) fn command_words(command: &[OsString], users: &Users) -> impl Iterator<Item = String> {
-    command.iter().map(|word| quoted(&users.hidden_in(&word.to_string_lossy())))
+    command.iter().map(|word| {
+        let text = word.to_string_lossy();
+        // The command must stay usable if a password such as `orders` is also in the name of one of its files.
+        if Path::new(word).exists() { quoted(&text) } else { quoted(&users.hidden_in(&text)) }
+    })
 }

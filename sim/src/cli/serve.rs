@@ -7,17 +7,16 @@ use super::options::{self, Settings, Which};
 use super::out::Out;
 use super::security::{SecurityOptions, command_words};
 use super::served::{Cluster, without_secret};
+use crate::gateway::Listen;
 use crate::gateway::security::Security;
-use crate::gateway::{Gateway, Listen};
 use crate::harness::checks::Verdict;
-use crate::harness::faults::{Generator, Profile};
+use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::history::ClusterHistory;
-use crate::harness::plan::{ServicePlan, Setup, brokers_of, with_service};
-use crate::harness::processes::{Output, Program, command_for};
-use crate::harness::server::{self, Event, Options, Stopped};
+use crate::harness::plan::{ServicePlan, Setup, with_service};
+use crate::harness::serve::Serving;
+use crate::harness::server::{Event, Stopped};
 use crate::host::Clock;
-use crate::host::foreground::Foreground;
-use crate::host::real::{RealHost, since_1970};
+use crate::host::real::since_1970;
 use clap::Args;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::problem::Problem;
@@ -76,7 +75,7 @@ pub struct Serve {
     /// The memory, in MiB, from which the server refuses new records and partitions.
     #[arg(long, value_name = "MIB", default_value = "4096", allow_negative_numbers = true, value_parser = memory)]
     pub memory: u64,
-    /// Where each record has the id that the application reports: `key`, `value` or `header:NAME`.
+    /// Where each record has the id that the application reports: `key`, `value`, `header:NAME` or `json:FIELD`.
     #[arg(long, value_name = "WHERE")]
     pub record_id: Option<RecordId>,
     /// The findings that fail the verdict in addition to losses.
@@ -93,6 +92,9 @@ pub struct Serve {
     /// chooses the faults [default: a random seed].
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
+    /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
+    pub without: Vec<&'static str>,
     /// Run this many copies of the command as a service, which is restarted and which faults can kill or pause.
     #[arg(long, value_name = "N", requires = "command", allow_negative_numbers = true, value_parser = instances)]
     pub instances: Option<u16>,
@@ -153,32 +155,24 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
     let security = arguments.security.apply(&mut setup, &ready, &listen.host(), out)?;
     let service = ServicePlan::of(&ready);
     let has_command = !arguments.command.is_empty();
-    let program = match service {
-        Some(_) if has_command => Some(Program::new(&arguments.command, setup.seed, Output::Shared)?),
-        Some(_) => {
-            return Err(
-                Problem::new("the scenario's `service` step needs a command").help("give it after `--`")
-            );
-        }
-        None => None,
-    };
     let profile = arguments.chaos.unwrap_or(Profile::None);
-    let options = Options {
+    let chaos = Chaos { profile, without: arguments.without.iter().copied().collect() };
+    out.warnings(chaos.warning().as_slice());
+    let faults = Generator::new(&chaos, &setup, &ready, Clock::Real)?;
+    let repeat = faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
+    let serving = Serving {
+        setup,
+        ready: &ready,
+        listen,
+        security: &security,
+        command: &arguments.command,
+        faults,
         memory: arguments.memory << 20,
         record: arguments.record.clone(),
         record_limit: arguments.record_limit << 20,
-        program: program.as_ref(),
-        faults: Generator::new(profile, &setup, &ready, Clock::Real)?,
-        is_cancelled: &|| false,
     };
-    let repeat = options.faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
-    let mut host =
-        RealHost::new().map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
-    let mut foreground = Foreground::new(host.mailbox())
-        .map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
-    let gateway = Gateway::open(&mut host, &brokers_of(&ready), &listen, &security)?;
     let mut totals = Totals::default();
-    let stopped = server::serve(gateway, setup, &ready, &options, &mut |event| match event {
+    let stopped = serving.run(&mut |event| match event {
         Event::Ready(addresses) => {
             out.text(&format!(
                 "bootstrap.servers={}\ncontrol={}\n",
@@ -187,9 +181,6 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
             ));
             if let Some(line) = &repeat {
                 out.line(&format!("repeat these faults with: {line}"));
-            }
-            if has_command && program.is_none() {
-                foreground.start(command_for(&arguments.command, addresses, &security));
             }
         }
         Event::Warning(warning) => out.error(&format!("warning: {warning}\n")),
@@ -315,6 +306,9 @@ impl Serve {
         words.extend(self.fail_on.as_argument());
         words.extend(self.security.as_arguments());
         words.push(format!("--chaos {} --seed {}", profile.name(), setup.seed));
+        if !self.without.is_empty() {
+            words.push(format!("--without {}", self.without.join(",")));
+        }
         words.extend(self.instances.map(|count| format!("--instances {count}")));
         words.extend((!self.command.is_empty()).then(|| "--".to_owned()));
         words.extend(command_words(&self.command, &security.users));

@@ -2,15 +2,14 @@
 
 use super::out::Out;
 use crate::gateway::security::without_secret_settings;
-use crate::harness::plan::Setup;
-use clap::ValueEnum;
+use crate::harness::plan::{Setup, strictness_of};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use serde_json::json;
-use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::builtin;
 use simulator::scenarios::eras;
 use simulator::scenarios::given::{self, Given};
+use simulator::scenarios::limits::SERVED_FILE_BYTES;
 use simulator::scenarios::parse::{Parsed, parse, with_defaults_of_serve};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
@@ -38,7 +37,7 @@ impl Cluster<'_> {
     pub fn read(&self) -> Result<Parsed, Problem> {
         let asked = self.era.map(eras::read).transpose()?;
         let scenario = match self.file {
-            Some(file) => Source::read(&builtin::locate(file))
+            Some(file) => Source::read_as(&builtin::locate(file), "scenario", SERVED_FILE_BYTES)
                 .map_err(|problem| problem.help("to run a command, put `--` before it"))?,
             None => default_scenario(self.brokers.unwrap_or(3)),
         };
@@ -53,12 +52,6 @@ impl Cluster<'_> {
         let era = asked.unwrap_or_else(|| Era::of(first_era(&as_written).release));
         let lowered = lowered_factors(&as_written, &era, self.set);
         let service = as_written.scenario().service();
-        let finding = |name: &String| {
-            let names: Vec<&str> = FailOn::value_variants().iter().map(|one| one.name()).collect();
-            let unknown =
-                |_| Problem::new(format!("`fail_on` has no finding `{name}`")).near_or_list(name, names);
-            FailOn::from_str(name, true).map_err(unknown)
-        };
         let setup = Setup {
             scenario,
             era,
@@ -67,11 +60,7 @@ impl Cluster<'_> {
             start_millis: 0,
             addresses: BTreeMap::new(),
             record_id: service.map(Service::record_id),
-            fail_on: service
-                .iter()
-                .flat_map(|it| &it.fail_on.0)
-                .map(finding)
-                .collect::<Result<BTreeSet<_>, _>>()?,
+            fail_on: strictness_of(&as_written)?.of_application,
             resets: 0,
             users: BTreeSet::new(),
             has_tls: false,

@@ -5,7 +5,7 @@ use super::args::{Failing, Format, Replay, Shrink, Why};
 use super::disks::Disks;
 use super::out::Out;
 use crate::harness::checks::Verdict;
-use crate::harness::checks::service::ServiceFailure;
+use crate::harness::checks::failure::ServiceFailure;
 use crate::harness::explain::Explanation;
 use crate::harness::history::ClusterHistory;
 use crate::harness::simulated::failure::SessionFailure;
@@ -107,13 +107,18 @@ impl Session {
     /// Describes where a replay differs from the recording, if it does.
     fn difference(&self, replayed: &Replayed) -> Option<String> {
         let difference = replayed.difference.as_ref()?;
+        if self.is_of_this_version() {
+            return Some(difference.to_string());
+        }
         let version = &self.file.version;
-        Some(match version == env!("CARGO_PKG_VERSION") {
-            true => difference.to_string(),
-            false => {
-                format!("{difference}. Trial {version} recorded the session; replay it with that version")
-            }
-        })
+        Some(format!(
+            "the hash is not the recorded one, because Trial {version} recorded the session: {difference}. Replay \
+             it with that version for the same responses"
+        ))
+    }
+
+    fn is_of_this_version(&self) -> bool {
+        self.file.version == env!("CARGO_PKG_VERSION")
     }
 
     /// Replays the selected cluster, or else the first that has the failure `asked` or any failure, or else the last.
@@ -182,7 +187,8 @@ impl Session {
             let Snapshot { ready, result, .. } = &replayed.snapshot;
             disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
             let verdict = Verdict::of(&replayed.snapshot.history());
-            if !verdict.is_ok || replayed.difference.is_some() {
+            // Another version of Trial may model Kafka differently, and then has other hashes.
+            if !verdict.is_ok || replayed.difference.is_some() && self.is_of_this_version() {
                 outcome = Outcome::Differs;
             }
             let (ending, recorded_hash) = match self.file.clusters[index].ending {

@@ -1,12 +1,13 @@
 //! What the harness needs of a cluster: it takes inputs, lets time pass on request, gives outputs, and can be examined.
 
-use super::history::{Ending, Logs};
+use super::history::baseline::Baseline;
+use super::history::{Ending, Observations, Positions, ServiceHistory};
 use super::plan::ServicePlan;
 use crate::gateway::control::{Caller, Query};
 use crate::gateway::security::Login;
 use crate::host::{Clock, Signal};
 use bytes::Bytes;
-use kafka::ids::BrokerId;
+use kafka::ids::{BrokerId, Topic};
 use kafka::messages::ApiKey;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::produce::Acks;
@@ -14,24 +15,51 @@ use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::base::nodes::Status;
-use simulator::simulation::incidents::Incident;
-use simulator::simulation::instances::{Exit, InstanceId};
+use simulator::simulation::client_timeouts::ClientTimeouts;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::{Change, Exit, InstanceId};
 use std::sync::Arc;
 
 pub(crate) use simulator::scenarios::run::live::{ListError, Steps};
 
-/// A cluster that is up. Between two calls, all its events up to [`Cluster::now`] are handled.
-pub(crate) trait Cluster {
+/// The part of a cluster that lets time pass. Only the supervision of the instances calls it, because its decisions
+/// fall between the cluster's events.
+pub(crate) trait Stepped {
     fn now(&self) -> Time;
 
     /// Returns the time of the next event.
     fn due(&self) -> Time;
 
-    /// Handles the events up to this time.
-    fn advance(&mut self, until: Time);
+    /// Handles the events up to `until`, but none after the time has reached `interrupt`.
+    fn advance(&mut self, until: Time, interrupt: Time) -> Advanced;
 
+    /// Takes an input. Its effects need a call of [`Stepped::advance`].
     fn apply(&mut self, input: Input);
 
+    fn on_decision(&mut self, instance: InstanceId, decision: Decision);
+}
+
+/// Why [`Stepped::advance`] has returned.
+pub(crate) enum Advanced {
+    Completely,
+    Interrupted,
+    /// A step has started an instance, or has given it a fault.
+    Changed(InstanceId, Change),
+}
+
+/// A decision of the supervision about one instance.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Decision {
+    /// The host must do this, in its turn among the cluster's outputs.
+    Order(Order),
+    /// The cluster must record this. It has recorded the direct effect of a step by itself.
+    Record(What),
+    /// The instance is not started again.
+    Retire,
+}
+
+/// A cluster that is up.
+pub(crate) trait Cluster: Stepped {
     /// Takes the oldest output. All outputs must be taken before the next input.
     fn next_output(&mut self) -> Option<Output>;
 
@@ -45,8 +73,27 @@ pub(crate) trait Cluster {
     /// Returns a number that changes when the service writes output, commits a new offset or moves a start offset.
     fn progress(&self, service: &ServicePlan) -> i128;
 
-    /// Reads all input and output of the service.
-    fn logs(&self, service: &ServicePlan) -> Logs;
+    fn observations(&self) -> &Observations;
+
+    fn positions(&self, service: &ServicePlan) -> Positions;
+
+    /// Returns the history that the service would have if the run ended now.
+    fn service_history(&self) -> ServiceHistory;
+
+    /// Returns whether the service has reported some records as processed, and has not reported others.
+    fn has_unreported_records(&self) -> bool;
+
+    /// Returns whether a client could now read, write and commit in every partition, and no coordinator waits for a
+    /// process that has ended.
+    fn can_serve(&self) -> bool;
+
+    /// Returns how a topic is replicated, if it exists.
+    fn replication(&self, topic: Topic) -> Option<Replication>;
+
+    fn has_authorizer(&self) -> bool;
+
+    /// Returns the connections that have been unused for their broker's `connections.max.idle.ms`.
+    fn idle_connections(&self) -> Vec<u64>;
 
     /// Returns whether a client waits for a broker that has lost its request.
     fn has_half_open_request(&self) -> bool;
@@ -70,8 +117,18 @@ pub(crate) struct Activity<'a> {
     pub has_connected: bool,
     /// Whether an instance is down, or its current process has sent no request.
     pub is_starting: bool,
-    /// The time by which all faults of instances so far will have ended.
-    pub faults_end: Time,
+    pub timeouts: ClientTimeouts,
+    /// The number of requests and responses that a fault or an ACL has refused, held, delayed or dropped.
+    pub disturbed_messages: u64,
+    /// Whether a fault still waits for its first request or response.
+    pub has_waiting_fault: bool,
+}
+
+/// The settings of a topic that decide which errors a Produce request can get.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Replication {
+    pub replicas: usize,
+    pub min_insync_replicas: usize,
 }
 
 /// The state of a cluster's own processes.
@@ -96,11 +153,14 @@ pub(crate) enum Order {
 }
 
 /// What random faults are aimed by, of one request of a real client.
-#[derive(Copy, Clone, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Requested {
     pub api: ApiKey,
+    pub version: i16,
     /// The `acks` of a Produce request.
     pub acks: Option<Acks>,
+    /// The topics to which a Produce request writes.
+    pub written: Vec<Topic>,
 }
 
 /// Something that reaches a cluster from outside.
@@ -196,6 +256,11 @@ pub(crate) enum ServiceEvent {
     Remark {
         instance: InstanceId,
         text: String,
+    },
+    /// The next part of what the service writes without faults, for one entry of `expect`.
+    Baseline {
+        expectation: String,
+        part: Baseline,
     },
     /// The server waits for the service no longer, so that what is missing now counts.
     Ends(Ending),

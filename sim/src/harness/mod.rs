@@ -1,8 +1,8 @@
 //! The harness: runs the user's programs against a cluster, for `trial test` and `trial serve`.
 //!
 //! A [`run`] turns a [`plan`], a schedule of [`faults`] and a seed into a [`history`]. [`checks`] and [`explain`] read
-//! only that history, and [`search`] runs many seeds. The [`server`] has the loop of a run. It reaches the cluster
-//! through the trait in [`cluster`], which [`simulated`] implements.
+//! only that history, and [`search`] runs many seeds. [`serve`] has the one run of `trial serve`. The [`server`] has
+//! the loop of a run. It reaches the cluster through the trait in [`cluster`], which [`simulated`] implements.
 
 pub(crate) mod checks;
 mod cluster;
@@ -14,5 +14,6 @@ pub(crate) mod plan;
 pub(crate) mod processes;
 pub(crate) mod run;
 pub(crate) mod search;
+pub(crate) mod serve;
 pub(crate) mod server;
 pub(crate) mod simulated;

@@ -2,6 +2,7 @@
 
 use super::faults::{Generator, Schedule};
 use super::history::History;
+use super::history::baseline::Baselines;
 use super::plan::{Plan, brokers_of};
 use super::processes::{Output, Program};
 use super::server::{self, Event, Options, Stopped};
@@ -28,17 +29,20 @@ pub(crate) fn run(
     plan: &Plan,
     schedule: &Schedule,
     seed: u64,
+    baselines: &Baselines,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Run>, Problem> {
     let setup = schedule.setup(plan, seed)?;
     let ready = setup.validate()?;
     let mut program = Program::new(&plan.command, seed, Output::Captured)?;
+    let added_settings = schedule.added_settings(plan)?;
     let options = Options {
         memory: plan.memory,
         record: Some(program.session_file()),
         record_limit: LARGEST_SESSION,
         program: Some(&program),
-        faults: Generator::new(schedule.profile(), &setup, &ready, plan.clock)?,
+        baselines,
+        faults: Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?,
         is_cancelled,
     };
     let mut clusters = Vec::new();
@@ -48,7 +52,7 @@ pub(crate) fn run(
         Event::Warning(warning) => warnings.push(warning),
         Event::Ended { history, .. } => clusters.push(*history),
     };
-    let mut host = start_host(plan, seed)?;
+    let mut host = start_host(plan, schedule, seed)?;
     let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
     if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
         return Ok(None);
@@ -59,18 +63,23 @@ pub(crate) fn run(
     drop(host);
     program.remove_data();
     program.hide_passwords(&plan.security.users)?;
-    let history = History { clusters, is_random, printed: program.printed(), warnings, caveats };
+    let history =
+        History { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };
     Ok(Some(Run { history, program }))
 }
 
-fn start_host(plan: &Plan, seed: u64) -> Result<Box<dyn Host>, Problem> {
+fn start_host(plan: &Plan, schedule: &Schedule, seed: u64) -> Result<Box<dyn Host>, Problem> {
     match plan.clock {
         Clock::Real => match RealHost::new() {
             Ok(host) => Ok(Box::new(host)),
             Err(error) => Err(Problem::new(format!("the server cannot start: {error}"))),
         },
         // A test may assert how long something takes, so only a fed service is ever late.
-        Clock::Virtual => supervised::start(VirtualTime { seed, has_stalls: plan.service.is_fed() })
-            .map_err(|error| Problem::new(format!("virtual time cannot start: {error}"))),
+        Clock::Virtual => supervised::start(VirtualTime {
+            seed,
+            has_stalls: plan.service.is_fed(),
+            later_by: schedule.later_by(),
+        })
+        .map_err(|error| Problem::new(format!("virtual time cannot start: {error}"))),
     }
 }

@@ -31,6 +31,8 @@ pub(crate) struct VirtualTime {
     pub seed: u64,
     /// Whether threads and processes are sometimes late, as on a busy machine.
     pub has_stalls: bool,
+    /// How much later than usual the date is at which the run begins.
+    pub later_by: Duration,
 }
 
 /// Something that may prevent an exact repeat of a run in virtual time.

@@ -16,7 +16,7 @@ use supervisor::{Config, GroupId, Supervisor};
 
 pub(crate) use supervisor::check;
 
-/// The date at which every run begins, in seconds since 1970: 2026-01-01. It is in the past, because a build tool would
+/// The date at which a run begins, in seconds since 1970: 2026-01-01. It is in the past, because a build tool would
 /// not rebuild a file to which it has given a date in the future.
 const DATE: u64 = 1_767_225_600;
 
@@ -28,6 +28,8 @@ const EXIT_DELAY: supervisor::Time = 5_000;
 
 struct SupervisedHost {
     supervisor: Supervisor,
+    /// The date at which the run has begun, in seconds since 1970.
+    date: u64,
     running: BTreeMap<GroupId, ProcessId>,
     /// The number of processes that were started.
     started: u64,
@@ -42,9 +44,16 @@ struct DelayedExit {
 }
 
 /// Creates a host with a loopback network of its own.
-pub(crate) fn start(VirtualTime { seed, has_stalls }: VirtualTime) -> io::Result<Box<dyn Host>> {
-    let supervisor = Supervisor::new(Config { seed, date: DATE, has_stalls })?;
-    Ok(Box::new(SupervisedHost { supervisor, running: BTreeMap::new(), started: 0, exits: VecDeque::new() }))
+pub(crate) fn start(VirtualTime { seed, has_stalls, later_by }: VirtualTime) -> io::Result<Box<dyn Host>> {
+    let date = DATE + later_by.as_secs();
+    let supervisor = Supervisor::new(Config { seed, date, has_stalls })?;
+    Ok(Box::new(SupervisedHost {
+        supervisor,
+        date,
+        running: BTreeMap::new(),
+        started: 0,
+        exits: VecDeque::new(),
+    }))
 }
 
 impl SupervisedHost {
@@ -97,7 +106,7 @@ impl Host for SupervisedHost {
     }
 
     fn date(&self) -> i64 {
-        (DATE * 1000 + self.supervisor.now() / 1000) as i64
+        (self.date * 1000 + self.supervisor.now() / 1000) as i64
     }
 
     fn wait(&mut self, until: Duration) -> Option<Event> {

@@ -6,5 +6,5 @@
     records: (.records | {acknowledged, kept, lost_count}),
     application: (.application | {acknowledged, processed, lost, repeated})
 }) + (.verdict.service | if . then {
-    service: {exits, expectations, failures: [.failures[] | {kind, expectation, ids, count}]}
+    service: {exits, expectations: [.expectations[] | {expectation, result, records, arrived, not_judged}], failures: [.failures[] | {kind, expectation, ids, count}]}
 } else {} end)

@@ -76,7 +76,7 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["harness/phases"],
     &["harness/simulated"],
     &["harness/server"],
-    &["harness/run"],
+    &["harness/run", "harness/serve"],
     &["harness"],
     &["cli"],
     &["compat"],

@@ -29,6 +29,8 @@ macro_rules! limits {
 limits! {
     FILE_BYTES: u64 = 1_000_000, "size of a scenario file, in bytes",
         "hand-written scenario files are far smaller than this limit";
+    SERVED_FILE_BYTES: u64 = 32_000_000, "size of a scenario file for `trial test` or `trial serve`, in bytes",
+        "a saved failure also has the samples and all faults of its run";
     BROKERS: u64 = 300, "number of brokers",
         "real Kafka clusters rarely have more brokers than this limit";
     CONTROLLERS: u64 = 9, "number of controllers in the KRaft quorum",

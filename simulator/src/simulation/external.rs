@@ -160,6 +160,7 @@ impl World {
         open.outstanding.push_back(call);
         let event = self.begin(EventKind::Command, node, EventId::default(), connection.0);
         self.instances.on_request(connection, &request, self.nodes.now);
+        self.client_timeouts.on_request(&request);
         let traffic = ExternalTraffic::Request { connection, call, broker, request: &request };
         self.observe_external(node, event, traffic);
         let request = self.kernel.scratch.requests.pack(request);

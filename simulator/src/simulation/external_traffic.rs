@@ -1,6 +1,7 @@
 //! Passes the requests and responses of external clients (real programs) to the checkers.
 
 use super::World;
+use super::log_changes::read_batch;
 use crate::base::facts::{EventId, Handed};
 use crate::observers::checkers::external::{Exchange, RecordId};
 use kafka::ids::{CallId, ConnectionId, NodeId};
@@ -30,7 +31,10 @@ impl World {
                 self.allow_requested_deletions(node, request);
             }
             ExternalTraffic::Response { connection, call, response } => {
-                self.checks.on_external_response(exchange(connection, call), response);
+                let machines = &self.kernel.machines;
+                self.checks.on_external_response(exchange(connection, call), response, &|log, batch| {
+                    read_batch(log, batch, nodes, machines)
+                });
             }
             ExternalTraffic::Closed { connection } => self.checks.on_external_close(connection),
         }

@@ -16,7 +16,7 @@ use kafka::ids::{ConnectionId, NodeId, Offset, TopicPartition};
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 
 /// The most instances of a service.
@@ -78,6 +78,16 @@ pub enum InstanceFault {
     },
 }
 
+/// The sessions and transactions of an instance that are made to time out at once.
+#[derive(Copy, Clone, Default, PartialEq, Eq, Debug)]
+pub(crate) enum Expiring {
+    #[default]
+    Nothing,
+    /// Those on whose timeouts the service does not rely.
+    Dispensable,
+    All,
+}
+
 /// What a step has done to an instance.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Change {
@@ -109,11 +119,13 @@ struct Instance {
 #[derive(Clone, Default, Debug)]
 pub struct Instances {
     all: BTreeMap<InstanceId, Instance>,
-    /// Whether the sessions and transactions of an instance time out as soon as it has ended.
-    pub(crate) expire_on_exit: bool,
+    /// What times out as soon as an instance has ended.
+    pub(crate) expires_on_exit: Expiring,
     connections: BTreeMap<ConnectionId, InstanceId>,
     /// The instance that has last used each member id and transactional id.
     owners: BTreeMap<Identity, InstanceId>,
+    /// The member ids and transactional ids of processes that have ended, unless another process has used them since.
+    orphans: BTreeSet<Identity>,
     /// The faults that have found their request during the current event, and are applied after it.
     aimed: VecDeque<(InstanceId, InstanceFault, Moment)>,
     changes: VecDeque<(InstanceId, Change)>,
@@ -171,7 +183,10 @@ impl Instances {
         let Some(id) = self.of_connection(connection) else { return };
         self.first_request.get_or_insert(now);
         self.all.entry(id).and_modify(|one| one.has_connected = true);
-        self.owners.extend(Identity::all_in(request).map(|identity| (identity, id)));
+        for identity in Identity::all_in(request) {
+            self.orphans.remove(&identity);
+            self.owners.insert(identity, id);
+        }
         for one in request.as_fetch().iter().flat_map(|fetch| &fetch.partitions) {
             self.fetched.insert(one.partition, (id, one.fetch_offset));
         }
@@ -191,8 +206,21 @@ impl Instances {
         })
     }
 
+    fn identities_of(&self, id: InstanceId) -> Vec<Identity> {
+        let own = self.owners.iter().filter(|(_, owner)| **owner == id);
+        own.map(|(identity, _)| identity.clone()).collect()
+    }
+
     fn get(&mut self, id: InstanceId) -> &mut Instance {
         self.all.get_mut(&id).expect("the instance exists")
+    }
+}
+
+/// Returns what a coordinator does when the session or the transaction of `identity` times out.
+fn timeout_of(identity: &Identity) -> ClientFault {
+    match identity {
+        Identity::Member { .. } => ClientFault::Evict,
+        Identity::Producer(_) => ClientFault::TimeOut,
     }
 }
 
@@ -214,7 +242,7 @@ impl World {
             InstanceFault::Pause { expires, .. } => {
                 self.on_instance(id, What::Paused, moment);
                 if expires {
-                    self.expire_clients_of(id);
+                    self.expire_clients_of(id, Expiring::All);
                 }
             }
             InstanceFault::Add { .. } => {
@@ -269,22 +297,45 @@ impl World {
         self.on_instance(id, what, None);
     }
 
+    /// Returns whether a coordinator still waits for a group member or a transaction of a process that has ended.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn awaits_ended_process(&self) -> bool {
+        self.instances.orphans.iter().any(|identity| self.can_time_out(identity))
+    }
+
+    fn can_time_out(&self, identity: &Identity) -> bool {
+        self.command_for(timeout_of(identity), identity).is_some()
+    }
+
     /// Forgets what belonged to the process of an instance that has ended.
     fn forget_process(&mut self, id: InstanceId) {
         self.instances.get(id).has_connected = false;
-        if self.instances.expire_on_exit {
-            self.expire_clients_of(id);
-        }
+        self.expire_clients_of(id, self.instances.expires_on_exit);
+        let mut orphans = std::mem::take(&mut self.instances.orphans);
+        orphans.retain(|identity| self.can_time_out(identity));
+        orphans.extend(self.instances.identities_of(id));
+        self.instances.orphans = orphans;
         self.instances.owners.retain(|_, owner| *owner != id);
         self.instances.fetched.retain(|_, (reader, _)| *reader != id);
     }
 
     /// Lets the sessions of an instance's group members and its open transactions time out now.
-    fn expire_clients_of(&mut self, id: InstanceId) {
-        let own = self.instances.owners.iter().filter(|(_, owner)| **owner == id);
-        for identity in own.map(|(identity, _)| identity.clone()).collect::<Vec<_>>() {
-            for fault in [ClientFault::Evict, ClientFault::TimeOut] {
-                self.hit_client(fault, (&identity, ""), None);
+    fn expire_clients_of(&mut self, id: InstanceId, expiring: Expiring) {
+        for identity in self.instances.identities_of(id) {
+            let expires = match (expiring, &identity) {
+                (Expiring::Nothing, _) => false,
+                (Expiring::Dispensable, Identity::Member { .. }) => {
+                    !self.client_timeouts.relies_on_sessions()
+                }
+                (Expiring::Dispensable, Identity::Producer(_)) => {
+                    !self.client_timeouts.relies_on_transactions()
+                }
+                (Expiring::All, _) => true,
+            };
+            if expires {
+                self.hit_client(timeout_of(&identity), (&identity, ""), None);
             }
         }
     }

@@ -1,6 +1,7 @@
 //! The cluster under test: its nodes, disks, network and clocks, and the faults that can be injected into them.
 
 mod accounts;
+pub mod client_timeouts;
 mod deploy;
 mod described;
 mod effects;
@@ -11,6 +12,7 @@ pub mod figures;
 mod in_flight;
 pub mod incidents;
 pub mod instances;
+pub mod log_changes;
 mod log_dirs;
 mod metrics;
 pub mod metrics_report;
@@ -107,6 +109,13 @@ pub struct World {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub incidents: Vec<incidents::Incident>,
+    /// The timeouts that real clients have asked for.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub client_timeouts: client_timeouts::ClientTimeouts,
+    /// `None` unless topics are watched.
+    log_changes: Option<Box<log_changes::LogChanges>>,
 }
 
 /// The reason why the simulation stopped before an awaited condition became true.
@@ -184,6 +193,8 @@ impl World {
             request_faults: request_faults::RequestFaults::default(),
             instances: instances::Instances::default(),
             incidents: Vec::new(),
+            client_timeouts: client_timeouts::ClientTimeouts::default(),
+            log_changes: None,
             resets: 0,
             accounts: None,
             failed_logins: BTreeMap::new(),

@@ -12,7 +12,7 @@ use super::instances::{InstanceFault, InstanceId};
 use crate::base::facts::{EventId, MessageRuleId, Side};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
-use crate::engine::net::rules::Verdict;
+use crate::engine::net::rules::{Effects, Verdict};
 use kafka::command::NodeCommand;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, NodeId, Topic};
@@ -172,10 +172,13 @@ impl RequestFaults {
         self.taken.contains_key(&id)
     }
 
-    /// Returns the number of faults that have found no request.
-    #[cfg(feature = "cli")]
-    pub fn never_applied(&self) -> usize {
-        self.added - self.taken.len()
+    pub(super) fn effects(&self) -> Effects {
+        Effects {
+            added: self.added,
+            applied: self.taken.len(),
+            waiting: self.waiting.iter().filter(|(id, _)| !self.has_applied(*id)).count(),
+            messages: self.taken.values().map(|count| u64::from(*count)).sum(),
+        }
     }
 
     pub(super) fn remove(&mut self, id: MessageRuleId) {
@@ -203,6 +206,21 @@ impl World {
         self.request_faults.added += 1;
         self.finish(event);
         id
+    }
+
+    /// Returns what has become of all faults that wait for a request or a response.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn effects_on_messages(&self) -> Effects {
+        let of_requests = self.request_faults.effects();
+        let of_network = self.kernel.network.rules.effects();
+        Effects {
+            added: of_requests.added + of_network.added,
+            applied: of_requests.applied + of_network.applied,
+            waiting: of_requests.waiting + of_network.waiting,
+            messages: of_requests.messages + of_network.messages,
+        }
     }
 
     /// Returns the coordinator that can apply `fault` to `victim` now, and the command for it.
@@ -371,7 +389,8 @@ impl World {
     #[cold]
     pub(super) fn before_response(&mut self, connection: ConnectionId, response: &mut Response) {
         match self.request_faults.planned.remove(&connection) {
-            Some(Planned::Replaced(refusal)) => *response = *refusal,
+            // The injected error says that the request was executed, so it must not hide that the broker refused it.
+            Some(Planned::Replaced(refusal)) if response.first_error(None).is_none() => *response = *refusal,
             Some(Planned::Watched(mut summary)) if response.first_error(None).is_none() => {
                 // A Fetch request counts only if it has returned records. In a fetch session it need not list them.
                 if let Response::Fetch(fetch) = response {
@@ -394,7 +413,7 @@ impl World {
                     self.apply_aimed(Side::Response, &summary);
                 }
             }
-            Some(Planned::Watched(_)) | None => {}
+            Some(Planned::Replaced(_) | Planned::Watched(_)) | None => {}
         }
     }
 }

@@ -585,6 +585,9 @@ impl World {
         if self.moments.is_some() {
             self.extend_timeline(event);
         }
+        if self.log_changes.is_some() {
+            self.note_log_changes();
+        }
         let scratch = &mut self.kernel.scratch;
         scratch.marks.clear();
         scratch.handed.clear();

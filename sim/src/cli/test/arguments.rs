@@ -1,16 +1,16 @@
 //! The arguments of `trial test`.
 
+use super::samples;
 use crate::cli::args::Format;
-use crate::cli::fail_on::FailOnOption;
 use crate::cli::options::{self, Settings, Which, Workers};
 use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
-use crate::harness::faults::Profile;
+use crate::harness::faults::{Chaos, Profile};
+use crate::harness::plan::Strictness;
 use crate::host::Clock;
 use clap::parser::ValueSource;
 use clap::{Args, FromArgMatches};
 use kafka::ids::Topic;
-use serde_json::Value;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
@@ -70,25 +70,33 @@ pub struct Test {
     /// Write this percentage of the records in transactions that abort.
     #[arg(long, value_name = "PERCENT", allow_negative_numbers = true, value_parser = percent, help_heading = "Input and output")]
     pub aborted: Option<u8>,
-    /// Where a record has its id, in the input and in the output: `key`, `value` or `header:NAME` [default: key].
+    /// Where a record has its id, in the input and in the output: `key`, `value`, `header:NAME`, or `json:FIELD` for
+    /// a field of a JSON value, as in json:order.id [default: key].
     #[arg(long, value_name = "WHERE", help_heading = "Input and output")]
     pub record_id: Option<RecordId>,
     /// What must become of the records of the topic IN: `at-least-once`, `exactly-once` or `in-order` in OUT, which
-    /// may list several topics with commas. Can be repeated.
+    /// may list several topics with commas. For a service that filters, enriches or fans out: `same-as-without-faults`,
+    /// or `at-least-as-without-faults`, which allows repeats. Can be repeated.
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
-    /// The findings that fail the verdict in addition to losses.
-    #[command(flatten)]
-    pub fail_on: FailOnOption,
+    /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm, no-commit,
+    /// idle-instance, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is repeated or
+    /// pending. Takes a list, as in duplicated,exit.
+    #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
+    pub fail_on: Vec<String>,
     /// The number of copies of the service [default: 1].
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = instances)]
     pub instances: Option<u16>,
-    /// The time that the service has to connect, and to catch up after the faults [default: 2m].
+    /// The time that the service has to connect, to advance a partition, and to catch up after the faults [default: 2m
+    /// to connect; after that, only a service that is stuck fails].
     #[arg(long, value_name = "TIME", value_parser = Span::parse)]
     pub catch_up: Option<Span>,
     /// The random faults: services, application, none, or another profile of `trial serve` [default: services].
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
+    /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
+    pub without: Vec<&'static str>,
     /// The clock that the command sees [default: virtual where that works, which is Linux on x86-64].
     #[arg(long, value_enum)]
     pub(crate) clock: Option<Clock>,
@@ -147,14 +155,9 @@ fn percent(text: &str) -> Result<u8, String> {
     options::whole(text.strip_suffix('%').unwrap_or(text), 0..=90).map(|percent| percent as u8)
 }
 
-/// Returns the values in a file of samples: its lines, unless they form one JSON document.
-fn samples(text: &str) -> Vec<String> {
-    let lines: Vec<&str> = text.split(['\r', '\n']).filter(|line| !line.trim().is_empty()).collect();
-    match serde_json::from_str(text) {
-        Ok(Value::Array(all)) if lines.len() > 1 => all.iter().map(Value::to_string).collect(),
-        Ok(Value::Object(_)) if lines.len() > 1 => vec![lines.join("\n")],
-        _ => lines.into_iter().map(str::to_owned).collect(),
-    }
+fn finding(text: &str) -> Result<String, String> {
+    let word = text.trim().to_owned();
+    Strictness::read(std::slice::from_ref(&word)).map(|_| word)
 }
 
 impl Test {
@@ -186,12 +189,10 @@ impl Test {
             aborted: self.aborted.or(file.aborted),
             record_id: self.record_id.as_ref().map(RecordId::to_string).or(file.record_id.clone()),
             expect: or_file(self.expect.iter().map(Expectation::to_string).collect(), &file.expect),
-            fail_on: or_file(
-                self.fail_on.findings().into_iter().map(|it| it.name().to_owned()).collect(),
-                &file.fail_on,
-            ),
+            fail_on: or_file(self.fail_on.clone(), &file.fail_on),
             catch_up: self.catch_up.or(file.catch_up),
             expire_on_exit: file.expire_on_exit,
+            spare_timeouts: file.spare_timeouts,
             chaos: self.chaos.map(|profile| profile.name().to_owned()).or(file.chaos.clone()),
         };
         if !service.is_fed() && (service.instances.is_some() || service.catch_up.is_some()) {
@@ -217,22 +218,15 @@ impl Test {
     fn values(&self) -> Result<Vec<String>, Problem> {
         let Some(path) = &self.samples else { return Ok(Vec::from_iter(self.value.clone())) };
         let source = Source::read_as(path, "sample", LARGEST_SAMPLES)?;
-        let values = samples(&source.text);
+        let values = samples::read(&source.text).map_err(|error| {
+            Problem::new(format!("{} is not valid JSON: {error}", path.display()))
+                .help("write a JSON array, or one value on each line")
+        })?;
         if values.is_empty() {
             Err(Problem::new(format!("{} has no sample", path.display()))
                 .help("write one value on each line"))
         } else {
             Ok(values)
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn samples_are_lines_unless_they_form_one_json_document() {
-        assert_eq!(super::samples("{\"a\": 1}\r\n\r\n[2]\r\n"), ["{\"a\": 1}", "[2]"]);
-        assert_eq!(super::samples("{\r\n \"a\": 1\r\n}"), ["{\n \"a\": 1\n}"]);
-        assert_eq!(super::samples("[\n {\"a\": 1},\n 2\n]"), ["{\"a\":1}", "2"]);
     }
 }

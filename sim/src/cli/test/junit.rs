@@ -2,68 +2,96 @@
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
+use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
 use std::path::Path;
 use std::time::Duration;
 
-/// The result of one seed. Its text has no control characters.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum Status {
+    Passed,
+    Failed,
+    /// Trial itself has failed or was stopped, so that the exit code is neither 0 nor 1.
+    Error,
+    /// The case has not run, or has tested nothing.
+    Skipped,
+}
+
+#[derive(Clone)]
 pub struct Case {
-    pub seed: u64,
+    pub name: String,
     pub took: Duration,
-    pub is_ok: bool,
+    pub status: Status,
     pub headline: String,
     pub lines: Vec<String>,
 }
 
-/// Writes the report for the service `name`. `skipped` is the number of seeds that have not run.
-pub fn write(path: &Path, name: &str, cases: &[Case], skipped: u64) -> Result<(), Problem> {
-    let written = xml(name, cases, skipped).and_then(|xml| std::fs::write(path, xml));
-    written.map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))
+impl Case {
+    /// Returns a case that is not about one seed.
+    pub fn other(name: String, status: Status, headline: String) -> Case {
+        Case { name, took: Duration::ZERO, status, headline, lines: Vec::new() }
+    }
+
+    /// Returns the case for a search that has no result.
+    pub fn error(headline: String) -> Case {
+        Case::other("trial test".to_owned(), Status::Error, headline)
+    }
 }
 
-fn xml(name: &str, cases: &[Case], skipped: u64) -> std::io::Result<Vec<u8>> {
+/// Writes the report for the service `name`, and creates its directory.
+pub fn write(path: &Path, name: &str, cases: &[Case]) -> Result<(), Problem> {
+    let write = || {
+        std::fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
+        std::fs::write(path, xml(name, cases)?)
+    };
+    write().map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))
+}
+
+fn seconds(time: Duration) -> String {
+    format!("{}.{:03}", time.as_secs(), time.subsec_millis())
+}
+
+/// Returns a line without the characters that XML does not allow, even as references.
+fn allowed(line: &str) -> String {
+    harmless(line).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+}
+
+fn xml(name: &str, cases: &[Case]) -> std::io::Result<Vec<u8>> {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-    let seconds = |time: Duration| format!("{}.{:03}", time.as_secs(), time.subsec_millis());
-    // XML does not allow these two characters, even as references.
-    let allowed = |text: &str| text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+    let count = |status| cases.iter().filter(|case| case.status == status).count().to_string();
     let totals = [
         ("name", format!("trial test {name}")),
-        ("tests", (cases.len() + usize::from(skipped > 0)).to_string()),
-        ("failures", cases.iter().filter(|case| !case.is_ok).count().to_string()),
-        ("skipped", u8::from(skipped > 0).to_string()),
+        ("tests", cases.len().to_string()),
+        ("failures", count(Status::Failed)),
+        ("errors", count(Status::Error)),
+        ("skipped", count(Status::Skipped)),
         ("time", seconds(cases.iter().map(|case| case.took).sum())),
     ];
-    let write_cases = |writer: &mut Writer<Vec<u8>>| {
-        for case in cases {
-            let title = format!("seed {}", case.seed);
-            let time = seconds(case.took);
-            let text = allowed(&[std::slice::from_ref(&case.headline), &case.lines].concat().join("\n"));
-            let element = writer.create_element("testcase").with_attributes([
-                ("name", &*title),
-                ("classname", name),
-                ("time", &time),
-            ]);
-            element.write_inner_content(|writer| {
-                let element = if case.is_ok {
-                    writer.create_element("system-out")
-                } else {
-                    writer.create_element("failure").with_attribute(("message", &*allowed(&case.headline)))
-                };
-                element.write_text_content(BytesText::new(&text)).map(drop)
-            })?;
-        }
-        if skipped > 0 {
-            let title = format!("{skipped} more seeds");
-            let element =
-                writer.create_element("testcase").with_attributes([("name", &*title), ("classname", name)]);
-            element.write_inner_content(|writer| writer.create_element("skipped").write_empty().map(drop))?;
-        }
-        Ok(())
-    };
     writer.create_element("testsuites").write_inner_content(|writer| {
         let totals = totals.iter().map(|(key, value)| (*key, value.as_str()));
-        writer.create_element("testsuite").with_attributes(totals).write_inner_content(write_cases).map(drop)
+        let suite = writer.create_element("testsuite").with_attributes(totals);
+        suite
+            .write_inner_content(|writer| cases.iter().try_for_each(|case| write_case(writer, name, case)))
+            .map(drop)
     })?;
     Ok([writer.into_inner(), vec![b'\n']].concat())
+}
+
+fn write_case(writer: &mut Writer<Vec<u8>>, class: &str, case: &Case) -> std::io::Result<()> {
+    let time = seconds(case.took);
+    let message = allowed(&case.headline);
+    let lines: Vec<String> =
+        [&case.headline].into_iter().chain(&case.lines).map(|line| allowed(line)).collect();
+    let attributes = [("name", &*case.name), ("classname", class), ("time", &time)];
+    writer.create_element("testcase").with_attributes(attributes).write_inner_content(|writer| {
+        let element = match case.status {
+            Status::Passed => writer.create_element("system-out"),
+            Status::Failed => writer.create_element("failure").with_attribute(("message", &*message)),
+            Status::Error => writer.create_element("error").with_attribute(("message", &*message)),
+            Status::Skipped => writer.create_element("skipped").with_attribute(("message", &*message)),
+        };
+        element.write_text_content(BytesText::new(&lines.join("\n"))).map(drop)
+    })?;
+    Ok(())
 }

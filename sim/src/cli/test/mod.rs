@@ -4,6 +4,7 @@ mod arguments;
 mod junit;
 mod plan;
 mod print;
+mod samples;
 
 pub use arguments::Test;
 
@@ -16,7 +17,7 @@ use std::sync::atomic::AtomicBool;
 
 /// Runs `trial test`.
 pub(super) fn test(arguments: &Test, out: &mut Out) -> Result<Outcome, Problem> {
-    let search = plan::search(arguments, name_of(&arguments.command), interrupt::flag()?, out)?;
+    let search = plan_search(arguments, name_of(&arguments.command), interrupt::flag()?, out)?;
     let results = run(&search, Printer::for_command(arguments, &search, out))?;
     Ok(if results.failed().next().is_some() {
         Outcome::Differs
@@ -32,13 +33,32 @@ pub(crate) fn in_rust_test(arguments: &Test, name: &str) -> Result<(Results, Str
     let mut out = Out::captured();
     // The signals of a test's process are not Trial's to handle.
     let interrupted = AtomicBool::new(false);
-    let search = plan::search(arguments, name_of(&[name.replace("::", "-").into()]), &interrupted, &out)?;
+    let search = plan_search(arguments, name_of(&[name.replace("::", "-").into()]), &interrupted, &out)?;
     let results = run(&search, Printer::new(arguments, &search, &mut out))?;
     Ok((results, out.into_text()))
 }
 
+/// Reads the options. If they are invalid, the JUnit report says so, because that of an earlier search may exist.
+fn plan_search<'a>(
+    arguments: &Test,
+    name: String,
+    interrupted: &'a AtomicBool,
+    out: &Out,
+) -> Result<Search<'a>, Problem> {
+    let search = plan::search(arguments, name.clone(), interrupted, out);
+    if let (Err(problem), Some(path)) = (&search, &arguments.junit) {
+        // The first problem matters more than one with the report.
+        junit::write(path, &name, &[junit::Case::error(problem.to_string())]).ok();
+    }
+    search
+}
+
 fn run(search: &Search<'_>, mut printer: Printer<'_>) -> Result<Results, Problem> {
-    let results = search.run(&mut |progress| printer.on_progress(progress))?;
-    printer.finish(&results)?;
-    Ok(results)
+    match search.run(&mut |progress| printer.on_progress(progress)) {
+        Ok(results) => printer.finish(&results).map(|()| results),
+        Err(problem) => {
+            printer.on_problem(&problem);
+            Err(problem)
+        }
+    }
 }

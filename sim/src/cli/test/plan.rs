@@ -4,7 +4,7 @@ use super::arguments::Test;
 use crate::cli::out::Out;
 use crate::cli::served::Cluster;
 use crate::gateway::Listen;
-use crate::harness::faults::{Generator, Profile};
+use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::plan::{Plan, ServicePlan, with_service};
 use crate::harness::search::{Search, Seeds};
 use crate::host::{Clock, supervised};
@@ -50,8 +50,10 @@ pub(super) fn search<'a>(
     let profile =
         profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
     let clock = clock(arguments, out)?;
+    let chaos = Chaos { profile, without: arguments.without.iter().copied().collect() };
+    out.warnings(chaos.warning().as_slice());
     // A profile that does not fit the cluster is refused before any seed runs.
-    Generator::new(profile, &setup, &ready, clock)?;
+    Generator::new(&chaos, &setup, &ready, clock)?;
     let is_all_in_file = file.scenario.service() == Some(&step)
         && cluster.era.is_none()
         && cluster.set.is_empty()
@@ -65,7 +67,7 @@ pub(super) fn search<'a>(
             clock,
             memory: arguments.memory << 20,
         },
-        profile,
+        chaos,
         seeds: seeds(arguments, file.scenario.seed),
         jobs: arguments.workers.jobs.unwrap_or_else(|| default_jobs(clock)),
         twice: arguments.twice,

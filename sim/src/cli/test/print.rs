@@ -1,7 +1,7 @@
 //! Prints the results of `trial test` as text or JSON, and keeps its JUnit report up to date.
 
 use super::arguments::Test;
-use super::junit;
+use super::junit::{self, Case, Status};
 use crate::cli::args::Format;
 use crate::cli::interrupt;
 use crate::cli::new::quoted;
@@ -9,12 +9,13 @@ use crate::cli::out::Out;
 use crate::cli::security::command_words;
 use crate::harness::checks::{Judged, Outcome};
 use crate::harness::history::{Fault, History};
+use crate::harness::plan::RemarkKind;
 use crate::harness::search::{Progress, Repeat, Results, Search, SeedResult, Shrinking, Shrunk};
 use crate::host::Clock;
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 pub(super) struct Printer<'a> {
@@ -25,6 +26,8 @@ pub(super) struct Printer<'a> {
     again: Option<String>,
     /// The caveats that were printed. Most are the same for all seeds.
     caveats: BTreeSet<String>,
+    /// The test case of each seed so far, if there is a JUnit report.
+    cases: BTreeMap<u64, Case>,
 }
 
 fn word(path: &Path) -> String {
@@ -41,7 +44,7 @@ fn saved_scenario(result: &SeedResult) -> Option<&PathBuf> {
 
 impl<'a> Printer<'a> {
     pub fn new(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
-        Printer { arguments, search, out, again: None, caveats: BTreeSet::new() }
+        Printer { arguments, search, out, again: None, caveats: BTreeSet::new(), cases: BTreeMap::new() }
     }
 
     /// Returns a printer that also says with which command a fix is tested.
@@ -55,8 +58,8 @@ impl<'a> Printer<'a> {
     pub fn on_progress(&mut self, progress: Progress<'_>) -> Result<(), Problem> {
         match progress {
             Progress::Begins(results) => {
-                // A path that cannot be written is reported before any seed runs.
-                self.write_junit(results)?;
+                // A path that cannot be written is reported before any seed runs. If Trial is killed, this report stays.
+                self.write_junit(Some(Case::error("the search has not finished".to_owned())))?;
                 let Search { name, plan, jobs, .. } = self.search;
                 self.out.error(&format!(
                     "testing {name} on Kafka {release} in {time} time: {seeds}, {at_once} at a time\n",
@@ -66,15 +69,22 @@ impl<'a> Printer<'a> {
                     at_once = results.left.min(*jobs as u64)
                 ));
             }
-            Progress::Seed { result, history, judged } => self.print_seed(result, history, judged),
+            Progress::Measures => {
+                self.out.error("running the feed twice without faults, to learn the outputs\n")
+            }
+            Progress::Seed { result, history, judged } => {
+                self.add_case(result);
+                self.print_seed(result, history, judged);
+            }
             // Shrinking takes long, and a CI job may be ended meanwhile.
-            Progress::SeedsDone(results) => self.write_junit(results)?,
+            Progress::SeedsDone(results) => self.write_junit(self.case_of_rest(results))?,
             Progress::Shrinks(result) => self.out.error(&format!(
                 "shrinking the {} of seed {}, which takes several runs\n",
                 fault_count(result),
                 result.seed
             )),
             Progress::Concluded(result) => {
+                self.add_case(result);
                 for line in self.conclusion(result) {
                     self.say(&line);
                 }
@@ -83,8 +93,13 @@ impl<'a> Printer<'a> {
         Ok(())
     }
 
+    /// Adds the problem that has ended the search to the JUnit report, unless that is what cannot be written.
+    pub fn on_problem(&self, problem: &Problem) {
+        self.write_junit(Some(Case::error(problem.to_string()))).ok();
+    }
+
     pub fn finish(mut self, results: &Results) -> Result<(), Problem> {
-        self.write_junit(results)?;
+        self.write_junit(self.case_of_rest(results))?;
         let seeds = counted(results.seeds.len() as u64, "seed", "seeds");
         let mut line = match results.failed().count() {
             0 if results.seeds.is_empty() => "not judged: no seed has run".to_owned(),
@@ -103,6 +118,15 @@ impl<'a> Printer<'a> {
                 line += &format!("; stopped by {} before {left} more", interrupt::cause())
             }
             left => line += &format!("; --keep-going runs the other {left}"),
+        }
+        let mut untested: BTreeMap<&str, usize> = BTreeMap::new();
+        for remark in results.seeds.iter().flat_map(|result| &result.untested) {
+            *untested.entry(&remark.message).or_default() += 1;
+        }
+        for (what, count) in untested {
+            let seeds =
+                if count < results.seeds.len() { format!(" in {count} of them") } else { String::new() };
+            line += &format!("; NOT TESTED{seeds}: {what}");
         }
         self.say(&line);
         Ok(())
@@ -148,6 +172,7 @@ impl<'a> Printer<'a> {
             "virtual_ms": history.virtual_millis(),
             "era": cluster.era.to_string(),
             "faults": history.fault_count(),
+            "added_settings": history.added_settings.iter().map(|(name, value)| (name.clone(), json!(value))).collect::<serde_json::Map<_, _>>(),
             "summary": result.report.headline,
             "details": result.report.lines,
             "explanation": result.report.explanation,
@@ -199,20 +224,43 @@ impl<'a> Printer<'a> {
         lines
     }
 
-    fn write_junit(&self, results: &Results) -> Result<(), Problem> {
-        let Some(path) = &self.arguments.junit else { return Ok(()) };
-        let mut cases = Vec::new();
-        for result in &results.seeds {
-            let lines = [self.details(result), self.conclusion(result)].concat();
-            cases.push(junit::Case {
-                seed: result.seed,
-                took: result.took,
-                is_ok: !result.fails(),
-                headline: harmless(&result.report.headline).into_owned(),
-                lines: lines.iter().map(|line| harmless(line).into_owned()).collect(),
-            });
+    fn add_case(&mut self, result: &SeedResult) {
+        if self.arguments.junit.is_none() {
+            return;
         }
-        junit::write(path, &self.search.name, &cases, results.left)
+        let without_fault = result.untested.iter().find(|remark| remark.kind == RemarkKind::NoFault);
+        let mut case = Case {
+            name: format!("seed {}", result.seed),
+            took: result.took,
+            status: Status::Passed,
+            headline: result.report.headline.clone(),
+            lines: [self.details(result), self.conclusion(result)].concat(),
+        };
+        if result.fails() {
+            case.status = Status::Failed;
+        } else if let Some(remark) = without_fault {
+            case.status = Status::Skipped;
+            case.lines.insert(0, std::mem::replace(&mut case.headline, remark.line()));
+        } else if matches!(result.outcome, Outcome::NotJudged(_)) {
+            case.status = Status::Skipped;
+        }
+        self.cases.insert(result.seed, case);
+    }
+
+    /// Returns the case for the seeds that have not run, if there are any.
+    fn case_of_rest(&self, results: &Results) -> Option<Case> {
+        let name = format!("{} more seeds", results.left);
+        if self.search.is_interrupted() {
+            return Some(Case::other(name, Status::Error, format!("stopped by {}", interrupt::cause())));
+        }
+        (results.left > 0).then(|| Case::other(name, Status::Skipped, "--keep-going runs them".to_owned()))
+    }
+
+    /// Writes the cases of the seeds so far, followed by `last`.
+    fn write_junit(&self, last: Option<Case>) -> Result<(), Problem> {
+        let Some(path) = &self.arguments.junit else { return Ok(()) };
+        let cases: Vec<Case> = self.cases.values().cloned().chain(last).collect();
+        junit::write(path, &self.search.name, &cases)
     }
 }
 

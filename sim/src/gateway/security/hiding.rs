@@ -6,11 +6,31 @@ use regex_lite::{Captures, Regex};
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
-/// Replaces each of `words` where it is not part of a longer word.
+/// The length in bytes from which a password is hidden even inside a longer word.
+const DISTINCTIVE: usize = 8;
+
+/// The most bytes before a password in which an escape is searched.
+const LONGEST_ESCAPE: usize = 48;
+
+/// Returns whether a text ends with a colour code, or with an escape such as `\n`, `\u003d` or `%20`. Each ends with a
+/// letter or a digit that is not part of a word.
+fn ends_with_escape(text: &str) -> bool {
+    static ESCAPE: LazyLock<Regex> = LazyLock::new(|| {
+        let colour = r"\[[0-9;:?]*[A-Za-z]|\x1b[()][A-Z0-9]|\x1b[A-Za-z0-9]";
+        let escape = r"\\[abefnrtv0]|\\[0-7]{3}|(?:\\x|%|=)[0-9A-Fa-f]{2}|\\u[0-9A-Fa-f]{4}|#[0-7]{3}";
+        Regex::new(&format!("(?:{colour}|{escape})$")).expect("the pattern is valid")
+    });
+    let start = (text.len().saturating_sub(LONGEST_ESCAPE)..).find(|start| text.is_char_boundary(*start));
+    ESCAPE.is_match(&text[start.expect("the end of a text is a boundary")..])
+}
+
+/// Replaces each of `words`. A short one stays where it is part of a longer word, because it may be there by chance.
 pub(super) fn without_words<'a, 'w>(text: &'a str, words: impl Iterator<Item = &'w str>) -> Cow<'a, str> {
     let is_whole = |(start, word): &(usize, &str)| {
-        !text[..*start].ends_with(char::is_alphanumeric)
-            && !text[start + word.len()..].starts_with(char::is_alphanumeric)
+        let before = &text[..*start];
+        let begins_word = !before.ends_with(char::is_alphanumeric) || ends_with_escape(before);
+        word.len() >= DISTINCTIVE
+            || begins_word && !text[start + word.len()..].starts_with(char::is_alphanumeric)
     };
     let mut found = Vec::from_iter(words.flat_map(|word| text.match_indices(word)).filter(is_whole));
     if found.is_empty() {
@@ -46,6 +66,27 @@ mod tests {
     fn a_password_is_hidden_unless_it_is_part_of_a_longer_word() {
         let hidden = without_words("done: password=one, one-two; ones", ["one", "one-two"].into_iter());
         assert_eq!(hidden, "done: password=[hidden], [hidden]; ones");
+    }
+
+    #[test]
+    fn a_password_is_hidden_after_a_colour_code_or_an_escape() {
+        for before in [
+            "\x1b[35m",
+            "\x1b[1;38;5;208m",
+            "\x1b(B",
+            r"\u001b[0m",
+            r"\033[0m",
+            r"\n",
+            r"\u003d",
+            r"\x3d",
+            "%3D",
+        ] {
+            assert_eq!(
+                without_words(&format!("{before}one"), ["one"].into_iter()),
+                format!("{before}[hidden]")
+            );
+        }
+        assert_eq!(without_words("xlong-secrets", ["long-secret"].into_iter()), "x[hidden]s");
     }
 
     #[test]

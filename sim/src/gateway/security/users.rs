@@ -17,6 +17,8 @@ const EXPECTED: &str = "expected NAME:PASSWORD, as in orders:secret";
 #[derive(Default)]
 pub(crate) struct Users {
     passwords: BTreeMap<Arc<str>, String>,
+    /// All passwords, each also as it is escaped in other formats.
+    spellings: BTreeSet<String>,
     /// The user that was named first.
     first: Option<Arc<str>>,
 }
@@ -41,7 +43,11 @@ impl Users {
         for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
             let invalid =
                 |what| Problem::new(format!("line {number} of {} {what}", source.name)).help(EXPECTED);
-            users.add(line).map_err(invalid)?;
+            // A space after the colon is as invisible in a file as one at the end of the line.
+            let line = line
+                .split_once(':')
+                .map_or(line.to_owned(), |(name, rest)| format!("{name}:{}", rest.trim()));
+            users.add(&line).map_err(invalid)?;
         }
         if users.passwords.len() == before {
             let problem = Problem::new(format!("{} has no user", source.name));
@@ -69,6 +75,7 @@ impl Users {
             _ => {}
         }
         self.first.get_or_insert_with(|| name.into());
+        self.spellings.extend(spellings(password));
         self.passwords.insert(name.into(), password.to_owned());
         Ok(())
     }
@@ -90,13 +97,38 @@ impl Users {
         self.passwords.get(user).map(String::as_str)
     }
 
-    /// Replaces each password in a text that the user's program has written, also if it is escaped as in JAAS or JSON.
+    /// Replaces each password in a text that the user's program has written, also if it is escaped as in JAAS, JSON,
+    /// XML or a URL.
     pub fn hidden_in<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        let escaped = Vec::from_iter(
-            self.passwords.values().filter(|it| it.contains(['\\', '"'])).map(|it| escaped(it)),
-        );
-        without_words(text, self.passwords.values().chain(&escaped).map(String::as_str))
+        without_words(text, self.spellings.iter().map(String::as_str))
     }
+
+    /// Returns the length in bytes of the longest text that [`Users::hidden_in`] replaces.
+    pub fn longest_spelling(&self) -> usize {
+        self.spellings.iter().map(String::len).max().unwrap_or(0)
+    }
+}
+
+/// Returns the ways in which a program may print a password.
+fn spellings(password: &str) -> [String; 6] {
+    let mut ascii_json = String::new();
+    for unit in escaped(password).encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii() => ascii_json.push(byte.into()),
+            _ => ascii_json += &format!("\\u{unit:04x}"),
+        }
+    }
+    let mut url = String::new();
+    for byte in password.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            url.push(byte.into());
+        } else {
+            url += &format!("%{byte:02X}");
+        }
+    }
+    let xml = quick_xml::escape::escape(password).into_owned();
+    let single_quoted = password.replace('\\', "\\\\").replace('\'', "\\'");
+    [password.to_owned(), escaped(password), ascii_json, url, xml, single_quoted]
 }
 
 /// Returns a text as it is written between double quotes.
@@ -119,9 +151,18 @@ mod tests {
     #[test]
     fn a_file_may_have_comments_a_byte_order_mark_and_any_line_ending() {
         let users =
-            read(&["first:a"], Some(b"\xef\xbb\xbf# the services\r\n\r\norders:b:c \rbilling:#d")).unwrap();
+            read(&["first:a"], Some(b"\xef\xbb\xbf# the services\r\n\r\norders: b:c \rbilling:#d")).unwrap();
         assert_eq!(users.first(), Some(("first", "a")));
         assert_eq!([users.password("orders"), users.password("billing")], [Some("b:c"), Some("#d")]);
+    }
+
+    #[test]
+    fn a_password_is_hidden_in_its_escaped_forms() {
+        let users = read(&[r#"a:é"<x y"#], None).unwrap();
+        for spelling in [r#"é"<x y"#, r#"é\"<x y"#, r#"\u00e9\"<x y"#, "%C3%A9%22%3Cx%20y", "é&quot;&lt;x y"]
+        {
+            assert_eq!(users.hidden_in(&format!("({spelling})")), "([hidden])");
+        }
     }
 
     #[test]

@@ -1,50 +1,47 @@
-//! Compares the ids in the log of an input topic with those in the logs of its output topics.
+//! Compares the records of an input topic with those of its output topics.
 
-use crate::harness::history::{Entry, Log, Logs, Place};
-use crate::harness::plan::ServicePlan;
+use super::baseline::abandoned;
+use super::finding::{Breach, Finding};
+use super::records::{Records, committed, unfinished};
+use crate::harness::history::baseline::Baseline;
+use crate::harness::history::{Entry, Positions, ServiceHistory, State};
+use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::{Offset, Topic, TopicPartition};
-use simulator::observers::checkers::external::RecordState;
+use kafka::time::Micros;
 use simulator::scenarios::verbs::service::{Expectation, Guarantee};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.
 const MOST_OTHER_IDS: usize = 3;
 
-/// What is wrong with the output for one input record.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Breach {
-    /// The record has no committed output. `is_passed` is true if its consumers have moved past it, and none of its
-    /// outputs is in an open transaction.
-    Missing { is_passed: bool },
-    /// The record has these committed outputs, which are more than it has copies in the input.
-    Duplicated(Vec<Place>),
-    /// The first output of the later record `by` is at the offset `later` of `output`, before this record's.
-    Overtaken { by: Box<str>, output: TopicPartition, later: Offset },
-    /// The record is aborted, but has a committed output.
-    Aborted,
-}
-
-/// An input record whose output does not meet an expectation.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Finding {
-    pub id: Box<str>,
-    pub input: Place,
-    pub outputs: Vec<Topic>,
-    pub breach: Breach,
-}
-
 /// The records of one expectation.
 pub(crate) struct Flow {
     pub expectation: Expectation,
-    /// The number of different ids that are committed in the input.
+    /// The number of different ids that are committed in the input, and that the service could read.
     pub records: u64,
     /// The number of those ids that have a committed output.
     pub arrived: u64,
+    /// For each output topic, the number of those ids that have an output in it.
+    pub arrived_in: BTreeMap<Topic, u64>,
+    /// The number of ids that compaction has removed from the input before the service had finished them.
+    pub superseded: u64,
+    /// The number of ids that were never fed, and that are compared with a run without faults.
+    pub derived: u64,
     /// The findings, in the order in which the records were written.
     pub findings: Vec<Finding>,
-    /// The first ids in the output that the input lacks. `None` stands for a record without an id.
+    /// The number of committed outputs whose id the input lacks.
+    pub unfed: u64,
+    /// The first ids of those outputs. `None` stands for a record without an id.
     pub other_ids: Vec<Option<Box<str>>>,
+    /// The ids with more outputs than they need.
+    pub repeated: Vec<Box<str>>,
+    /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
+    pub split_keys: BTreeSet<Bytes>,
+    /// The longest time from the commit of an input to that of its first output, with the id.
+    pub longest_delay: Option<(Micros, Box<str>)>,
+    /// For an expectation that has no baseline to compare with: a partition that the service seems to have given up.
+    pub abandoned: Option<TopicPartition>,
     /// Why the logs cannot be compared. There are no findings then.
     pub unreadable: Option<String>,
 }
@@ -57,69 +54,71 @@ pub(crate) struct Flows {
 }
 
 impl Flows {
-    pub fn of(service: &ServicePlan, logs: &Logs) -> Flows {
-        let mut all = Vec::new();
-        for expectation in &service.expectations {
-            let mut flow = Flow::new(expectation.clone());
-            match logs_of(expectation, logs) {
-                Ok((input, outputs)) => flow.compare(input, &outputs, &logs.positions),
-                Err(reason) => flow.unreadable = Some(reason),
-            }
-            all.push(flow);
-        }
-        Flows { all, unfinished: service.inputs().into_iter().find_map(|topic| unfinished(topic, logs)) }
-    }
-}
-
-/// Returns the input and the outputs of an expectation, or why they cannot be compared.
-fn logs_of<'a>(expectation: &Expectation, logs: &'a Logs) -> Result<(&'a Log, Vec<&'a Log>), String> {
-    let input = logs.topics[&expectation.input].as_ref()?;
-    let mut outputs = Vec::new();
-    for topic in &expectation.outputs {
-        let log = logs.topics[topic].as_ref()?;
-        // Deleted output would look like a loss.
-        if log.has_deleted {
-            return Err(format!("records of {topic} were deleted"));
-        }
-        outputs.push(log);
-    }
-    Ok((input, outputs))
-}
-
-/// Returns a partition of an input topic whose consumers are not known to have moved past its last record.
-fn unfinished(topic: Topic, logs: &Logs) -> Option<TopicPartition> {
-    let Ok(log) = &logs.topics[&topic] else { return Some(TopicPartition { topic, partition: 0 }) };
-    let is_left = |entry: &&Entry| {
-        entry.state != RecordState::Aborted && entry.place.1 >= logs.positions[&entry.place.0]
-    };
-    log.entries.iter().find(is_left).map(|entry| entry.place.0)
-}
-
-/// Returns the entries that have each id.
-fn by_id<'a>(entries: impl Iterator<Item = &'a Entry>) -> BTreeMap<&'a str, Vec<&'a Entry>> {
-    let mut all: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
-    for entry in entries {
-        if let Some(id) = &entry.id {
-            all.entry(id).or_default().push(entry);
+    pub fn of(service: &ServiceHistory) -> Flows {
+        let logs = &service.observed.logs;
+        let mut inputs = service.plan.inputs().into_iter();
+        Flows {
+            all: service.plan.expectations.iter().map(|expectation| Flow::of(expectation, service)).collect(),
+            unfinished: inputs.find_map(|topic| unfinished(&logs[&topic], &service.positions)),
         }
     }
-    all
 }
 
-fn committed(entries: &[&Entry]) -> Vec<Place> {
-    entries.iter().filter(|entry| entry.state == RecordState::Committed).map(|entry| entry.place).collect()
+/// Returns why the records of an expectation are not all known, if they are not.
+pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory) -> Option<String> {
+    [&expectation.input].into_iter().chain(&expectation.outputs).find_map(|topic| {
+        let unread = service.observed.logs[topic].unreadable;
+        let unread =
+            unread.map(|(partition, offset)| format!("no broker could read offset {offset} of {partition}"));
+        unread.or_else(|| service.unavailable.get(topic).cloned())
+    })
 }
+
+/// For each pair of an input and an output partition: the latest first output so far, and its input.
+type Latest<'a> = BTreeMap<(TopicPartition, TopicPartition), (Offset, &'a Entry)>;
 
 impl Flow {
-    fn new(expectation: Expectation) -> Flow {
-        Flow {
-            expectation,
+    fn of(expectation: &Expectation, service: &ServiceHistory) -> Flow {
+        let mut flow = Flow {
+            expectation: expectation.clone(),
             records: 0,
             arrived: 0,
+            arrived_in: expectation.outputs.iter().map(|topic| (*topic, 0)).collect(),
+            superseded: 0,
+            derived: 0,
             findings: Vec::new(),
+            unfed: 0,
             other_ids: Vec::new(),
-            unreadable: None,
+            repeated: Vec::new(),
+            split_keys: BTreeSet::new(),
+            longest_delay: None,
+            abandoned: None,
+            unreadable: why_unreadable(expectation, service),
+        };
+        if flow.unreadable.is_some() {
+            return flow;
         }
+        let records = Records::of(expectation, &service.observed.logs);
+        let baseline = service.observed.baselines.get(&expectation.to_string());
+        if expectation.guarantee.needs_baseline() {
+            flow.unreadable = match baseline {
+                Some(baseline) => baseline.unusable.clone(),
+                None => Some("only `trial test` has the runs without faults to compare with".to_owned()),
+            };
+        }
+        if flow.unreadable.is_some() {
+            flow.abandoned = abandoned(&records, &service.positions);
+            return flow;
+        }
+        flow.compare_fed(&records, baseline, &service.positions);
+        flow.count_unfed(&records, baseline);
+        if let Some(baseline) = baseline {
+            flow.compare_derived(&records, baseline, &service.positions);
+        }
+        if expectation.guarantee == Guarantee::InOrder {
+            flow.find_split_keys(&records);
+        }
+        flow
     }
 
     /// Returns the output topics in words.
@@ -127,133 +126,159 @@ impl Flow {
         self.expectation.outputs.iter().map(|topic| topic.name()).collect::<Vec<_>>().join(" or ")
     }
 
-    fn compare(&mut self, input: &Log, outputs: &[&Log], positions: &BTreeMap<TopicPartition, Offset>) {
-        let output_entries = || outputs.iter().flat_map(|log| &log.entries);
-        let inputs = by_id(input.entries.iter());
-        let outputs = by_id(output_entries());
-        let others =
-            output_entries().filter(|entry| entry.id.as_deref().is_none_or(|id| !inputs.contains_key(id)));
-        self.other_ids = others.take(MOST_OTHER_IDS).map(|entry| entry.id.clone()).collect();
-        self.other_ids.dedup();
-        // For each pair of an input and an output partition: the latest first output so far, and its record.
-        let mut latest: BTreeMap<(TopicPartition, TopicPartition), (Offset, &Entry)> = BTreeMap::new();
+    fn finding(&self, id: &str, input: Option<&Entry>, breach: Breach) -> Finding {
+        Finding {
+            id: id.into(),
+            input: input.map(|entry| entry.place),
+            outputs: self.expectation.outputs.clone(),
+            breach,
+            without_faults: None,
+        }
+    }
+
+    /// Checks each id of the input.
+    fn compare_fed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, positions: &Positions) {
+        let mut latest = Latest::new();
         let mut findings = Vec::new();
-        for entry in &input.entries {
-            let Some(id) = entry.id.as_deref() else { continue };
-            let own = &inputs[id];
-            let written = outputs.get(id).map_or(&[][..], Vec::as_slice);
-            let first = own.iter().find(|one| one.state == RecordState::Committed).unwrap_or(&own[0]);
-            if first.place != entry.place {
-                continue;
-            }
-            let sent = committed(own);
-            let copies = committed(written);
-            if sent.is_empty() {
-                let is_aborted = own.iter().all(|one| one.state == RecordState::Aborted);
+        for (id, entry) in records.first_inputs() {
+            let copies = committed(records.outputs_of(id));
+            if !entry.is_committed() {
+                let is_aborted = records.inputs[id].iter().all(|one| one.state == State::Aborted);
                 if is_aborted && !copies.is_empty() {
-                    findings.push((entry, Breach::Aborted));
+                    findings.push((entry, self.finding(id, Some(entry), Breach::Aborted)));
                 }
                 continue;
             }
-            self.records += 1;
-            self.arrived += u64::from(!copies.is_empty());
-            match (self.expectation.guarantee, copies.first()) {
-                (_, None) => {
-                    let is_passed = sent.iter().all(|(partition, offset)| positions[partition] > *offset)
-                        && written.iter().all(|one| one.state == RecordState::Aborted);
-                    findings.push((entry, Breach::Missing { is_passed }));
+            if copies.is_empty() && records.is_superseded(id) {
+                self.superseded += 1;
+                continue;
+            }
+            self.count(id, entry, &copies);
+            let is_passed = records.is_passed(id, positions);
+            if let Some(baseline) = baseline {
+                let finding = self.compare_with(baseline, (id, Some(entry)), &copies, is_passed);
+                findings.extend(finding.map(|finding| (entry, finding)));
+                continue;
+            }
+            if copies.is_empty() {
+                findings.push((entry, self.finding(id, Some(entry), Breach::Missing { is_passed })));
+                continue;
+            }
+            if copies.len() > committed(&records.inputs[id]).len() {
+                self.repeated.push(id.into());
+                if self.expectation.guarantee == Guarantee::ExactlyOnce {
+                    let places = copies.iter().map(|copy| copy.place).collect();
+                    findings.push((entry, self.finding(id, Some(entry), Breach::Duplicated(places))));
                 }
-                (Guarantee::ExactlyOnce, _) if copies.len() > sent.len() => {
-                    findings.push((entry, Breach::Duplicated(copies)));
-                }
-                // Offsets do not show which of the copies in several partitions was the first.
-                (Guarantee::InOrder, Some(&(output, offset)))
-                    if copies.iter().all(|(of, _)| *of == output) =>
-                {
-                    match latest.get(&(entry.place.0, output)).filter(|(latest, _)| *latest > offset) {
-                        Some((_, earlier)) => findings
-                            .push((*earlier, Breach::Overtaken { by: id.into(), output, later: offset })),
-                        None => _ = latest.insert((entry.place.0, output), (offset, entry)),
-                    }
-                }
-                _ => {}
+            }
+            if self.expectation.guarantee == Guarantee::InOrder {
+                findings.extend(self.check_order(id, entry, &copies, &mut latest));
             }
         }
         findings.shared_sort_by_key(|(entry, _)| (entry.timestamp, entry.place));
         findings.dedup_by_key(|(entry, _)| entry.place);
-        let finding = |(entry, breach): (&Entry, Breach)| {
-            Some(Finding {
-                id: entry.id.clone()?,
-                input: entry.place,
-                outputs: self.expectation.outputs.clone(),
-                breach,
-            })
-        };
-        self.findings = findings.into_iter().filter_map(finding).collect();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns a log from one text for each partition. An aborted id ends with `!`, and an open one with `?`.
-    fn log(topic: &str, partitions: &[&str]) -> Log {
-        let entry = |(partition, offset, word): (i32, i64, &str)| Entry {
-            id: Some(word.trim_end_matches(['!', '?']).into()),
-            place: (TopicPartition::new(topic, partition), Offset(offset)),
-            state: match word.chars().last() {
-                Some('!') => RecordState::Aborted,
-                Some('?') => RecordState::Open,
-                _ => RecordState::Committed,
-            },
-            timestamp: offset,
-        };
-        let words = (0..).zip(partitions).flat_map(|(partition, text)| {
-            (0..).zip(text.split_whitespace()).map(move |(offset, word)| (partition, offset, word))
-        });
-        Log { entries: words.map(entry).collect(), ..Log::default() }
+        self.findings = findings.into_iter().map(|(_, finding)| finding).collect();
     }
 
-    /// Returns the findings in words, for consumers that have moved past the first two records of each partition.
-    fn findings(guarantee: &str, input: &[&str], output: &[&str]) -> String {
-        let mut flow = Flow::new(format!("in:out:{guarantee}").parse().unwrap());
-        let positions = (0..2).map(|partition| (TopicPartition::new("in", partition), Offset(2))).collect();
-        flow.compare(&log("in", input), &[&log("out", output)], &positions);
-        let word = |finding: &Finding| match &finding.breach {
-            Breach::Missing { is_passed: true } => format!("{} lost", finding.id),
-            Breach::Missing { is_passed: false } => format!("{} pending", finding.id),
-            Breach::Duplicated(copies) => format!("{} x{}", finding.id, copies.len()),
-            Breach::Overtaken { by, .. } => format!("{} after {by}", finding.id),
-            Breach::Aborted => format!("{} aborted", finding.id),
-        };
-        flow.findings.iter().map(word).collect::<Vec<_>>().join(", ")
+    fn count(&mut self, id: &str, input: &Entry, copies: &[&Entry]) {
+        self.records += 1;
+        let Some(first_output) = copies.iter().map(|copy| copy.at).min() else { return };
+        self.arrived += 1;
+        for (topic, count) in &mut self.arrived_in {
+            *count += u64::from(copies.iter().any(|copy| copy.place.0.topic == *topic));
+        }
+        let delay = first_output.max(input.at).since(input.at);
+        if self.longest_delay.as_ref().is_none_or(|(longest, _)| delay > *longest) {
+            self.longest_delay = Some((delay, id.into()));
+        }
     }
 
-    #[test]
-    fn only_committed_output_counts() {
-        assert_eq!(findings("at-least-once", &["a b c"], &["b a a", "c"]), "");
-        assert_eq!(findings("at-least-once", &["a b c"], &["a! b"]), "a lost, c pending");
-        assert_eq!(findings("at-least-once", &["a b"], &["a? b"]), "a pending");
-        assert_eq!(findings("exactly-once", &["a b"], &["a! a b b?"]), "");
-        assert_eq!(findings("exactly-once", &["a b"], &["a b", "a"]), "a x2");
+    /// Returns the earlier input that `entry` has overtaken, if there is one.
+    fn check_order<'a>(
+        &self,
+        id: &str,
+        entry: &'a Entry,
+        copies: &[&Entry],
+        latest: &mut Latest<'a>,
+    ) -> Option<(&'a Entry, Finding)> {
+        let (output, offset) = copies[0].place;
+        // Offsets do not show which of the copies in several partitions was the first.
+        if copies.iter().any(|copy| copy.place.0 != output) {
+            return None;
+        }
+        let (highest, earlier) = latest.entry((entry.place.0, output)).or_insert((offset, entry));
+        if *highest > offset {
+            let breach = Breach::Overtaken { by: id.into(), output, later: offset };
+            return Some((earlier, self.finding(earlier.id.as_deref()?, Some(earlier), breach)));
+        }
+        *highest = offset;
+        *earlier = entry;
+        None
     }
 
-    #[test]
-    fn an_input_counts_as_often_as_it_is_committed() {
-        assert_eq!(findings("exactly-once", &["a a b! b"], &["a a b"]), "");
-        assert_eq!(findings("exactly-once", &["a a"], &["a a a"]), "a x3");
-        assert_eq!(findings("at-least-once", &["a! b c?"], &["b"]), "");
-        assert_eq!(findings("at-least-once", &["a! b"], &["a b"]), "a aborted");
+    fn compare_with(
+        &mut self,
+        baseline: &Baseline,
+        (id, input): (&str, Option<&Entry>),
+        copies: &[&Entry],
+        is_passed: bool,
+    ) -> Option<Finding> {
+        let comparison = baseline.compare(id, copies, is_passed);
+        if comparison.has_repeats {
+            self.repeated.push(id.into());
+        }
+        let (breach, count) = comparison.breach?;
+        let allows_repeats = self.expectation.guarantee == Guarantee::AtLeastAsWithoutFaults;
+        if allows_repeats && matches!(breach, Breach::Duplicated(_)) {
+            return None;
+        }
+        Some(Finding { without_faults: Some(count), ..self.finding(id, input, breach) })
     }
 
-    #[test]
-    fn order_is_that_of_first_occurrences_within_one_input_and_one_output_partition() {
-        assert_eq!(findings("in-order", &["a b c"], &["a b a b c"]), "");
-        assert_eq!(findings("in-order", &["a", "b"], &["b a"]), "");
-        assert_eq!(findings("in-order", &["a b"], &["b", "a"]), "");
-        assert_eq!(findings("in-order", &["a b"], &["b a", "a"]), "");
-        assert_eq!(findings("in-order", &["a b"], &["b! a b"]), "");
-        assert_eq!(findings("in-order", &["a b c d"], &["b c a d"]), "a after b");
+    /// Checks the ids that the service has made itself, with faults or without.
+    fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, positions: &Positions) {
+        // They may follow from any input, so they can be compared only if the service has had all of it.
+        let has_all_input = records.count_inputs() == baseline.inputs
+            && records.input.entries.iter().all(|entry| entry.removed_early.is_none());
+        if !has_all_input {
+            return;
+        }
+        let is_finished = unfinished(records.input, positions).is_none();
+        let ids: BTreeSet<&str> =
+            baseline.by_id.keys().map(|id| &**id).chain(records.outputs.keys().copied()).collect();
+        for id in ids.into_iter().filter(|id| !records.inputs.contains_key(id)) {
+            self.derived += 1;
+            let is_passed = is_finished && !records.has_open_output(id);
+            let finding =
+                self.compare_with(baseline, (id, None), &committed(records.outputs_of(id)), is_passed);
+            self.findings.extend(finding);
+        }
+    }
+
+    fn count_unfed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>) {
+        for entry in records.output_logs.iter().flat_map(|log| &log.entries) {
+            // A baseline judges every id, also one that the service has made itself.
+            let is_known = |id: &str| baseline.is_some() || records.inputs.contains_key(id);
+            if !entry.is_committed() || entry.id.as_deref().is_some_and(is_known) {
+                continue;
+            }
+            self.unfed += 1;
+            if self.other_ids.len() < MOST_OTHER_IDS && !self.other_ids.contains(&entry.id) {
+                self.other_ids.push(entry.id.clone());
+            }
+        }
+    }
+
+    fn find_split_keys(&mut self, records: &Records<'_>) {
+        for log in &records.output_logs {
+            let mut partitions = BTreeMap::new();
+            for entry in log.entries.iter().filter(|entry| entry.is_committed()) {
+                if let Some(key) = &entry.key
+                    && *partitions.entry(key).or_insert(entry.place.0) != entry.place.0
+                {
+                    self.split_keys.insert(key.clone());
+                }
+            }
+        }
     }
 }

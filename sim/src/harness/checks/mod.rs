@@ -1,11 +1,29 @@
-//! Judges a history: each expectation of the service (`flow`, `service`), each cluster (`verdict`, `summary`), and the
-//! whole run (`outcome`).
+//! Judges a history.
+//!
+//! | files | what they judge |
+//! |---|---|
+//! | `records`, `flow`, `finding` | the records of one expectation |
+//! | `baseline`, `parts` | the same, beside two runs without faults |
+//! | `excuse` | whether Kafka may have caused a finding |
+//! | `service`, `failure`, `remarks` | the service |
+//! | `verdict`, `summary` | one cluster |
+//! | `outcome` | the whole run |
 
+pub(super) mod baseline;
+mod excuse;
+pub(crate) mod failure;
+pub(super) mod finding;
 pub(super) mod flow;
 mod outcome;
+mod parts;
+mod records;
+pub(crate) mod remarks;
 pub(crate) mod service;
 mod summary;
+#[cfg(test)]
+mod tests;
 mod verdict;
 
+pub(crate) use baseline::named;
 pub(crate) use outcome::{Failure, Judged, Outcome, Unjudged};
 pub(crate) use verdict::Verdict;

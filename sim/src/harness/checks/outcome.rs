@@ -1,8 +1,11 @@
 //! Decides whether a run of `trial test` has passed.
 
-use super::service::{Kind, ServiceFailure};
+use super::excuse::Damage;
+use super::failure::{Kind, ServiceFailure};
+use super::service::limit_reached;
 use super::verdict::Verdict;
-use crate::harness::history::{ClusterHistory, History};
+use crate::harness::history::audit::{Application, Loss};
+use crate::harness::history::{Check, ClusterHistory, History};
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Outcome {
@@ -15,15 +18,15 @@ pub(crate) enum Outcome {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Failure {
     Service(Kind),
-    /// A step has failed, or the application's reports show a failure.
+    /// A step has failed, a client has lost records, or the application's reports show a failure.
     Other,
 }
 
 /// Why a run says nothing about the user's program.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Unjudged {
-    /// The service's records are wrong, but Kafka has broken a guarantee of its own.
-    KafkaFailed,
+    /// A test has passed, but Trial has refused its records for this reason.
+    AtLimit(&'static str),
     NoRequest,
 }
 
@@ -33,25 +36,38 @@ impl Outcome {
     }
 
     fn of(cluster: &ClusterHistory, verdict: &Verdict) -> Outcome {
-        let has_kafka_failed = !cluster.kafka_failures.is_empty();
-        let failures = verdict.service.as_ref().map_or(&[][..], |service| &service.failures);
-        // What happened to records does not count if Kafka has broken a guarantee.
-        let counts = |kind: &Kind| {
-            !has_kafka_failed
-                || matches!(kind, Kind::NeverConnected | Kind::KeepsCrashing | Kind::CommandFailed)
-        };
-        if let Some(kind) = failures.iter().map(|failure| failure.kind).find(counts) {
-            Outcome::Failed(Failure::Service(kind))
-        } else if !cluster.audit.failed_steps.is_empty() || !has_kafka_failed && !verdict.is_ok {
+        let audit = &cluster.audit;
+        let limit = cluster.service.as_ref().and_then(limit_reached);
+        let has_lost = audit.records.dropped_as_duplicates > 0
+            || audit.application.as_ref().is_some_and(|application| is_to_blame(application, cluster));
+        if let Some(failure) = verdict.service.as_ref().and_then(|service| service.failures.first()) {
+            Outcome::Failed(Failure::Service(failure.kind))
+        } else if !audit.failed_steps.is_empty() || has_lost {
             Outcome::Failed(Failure::Other)
-        } else if !failures.is_empty() {
-            Outcome::NotJudged(Unjudged::KafkaFailed)
-        } else if !cluster.audit.has_requests {
+        } else if let Some(reason) = limit {
+            Outcome::NotJudged(Unjudged::AtLimit(reason))
+        } else if !audit.has_requests {
             Outcome::NotJudged(Unjudged::NoRequest)
         } else {
             Outcome::Passed
         }
     }
+}
+
+/// Returns whether the application's reports show a failure that Kafka's own failures do not explain.
+fn is_to_blame(application: &Application, cluster: &ClusterHistory) -> bool {
+    let damage = Damage::of(cluster);
+    let is_excused = |loss: &Loss| match (&loss.topic, loss.partition, loss.offset) {
+        (Some(topic), Some(partition), Some(offset)) => {
+            damage.has_lost(topic, &loss.id)
+                || loss.group.is_some() && damage.has_hidden((topic, partition), offset)
+        }
+        _ => false,
+    };
+    !application.losses.iter().all(is_excused)
+        || application.aborted_count > 0 && !damage.has_misread()
+        || !cluster.audit.unknown_names.is_empty()
+        || application.fail_on.values().any(|check| *check == Check::Failed)
 }
 
 /// The outcome of a run, which is that of its first cluster that has failed, or else of its last one.

@@ -1,77 +1,53 @@
 //! The verdict about the user's service, for a session whose scenario has a `service` step.
 
-use super::flow::{Breach, Finding, Flow, Flows};
-use crate::harness::history::{Check, Ending, ServiceHistory};
-use crate::harness::plan::ServicePlan;
+use super::baseline::named;
+use super::excuse::Damage;
+use super::failure::{Kind, ServiceFailure, sentence, stays_behind};
+use super::finding::{Breach, Finding};
+use super::flow::{Flow, Flows, why_unreadable};
+use super::records::Records;
+use super::remarks::{self, Remark};
+use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
+use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
+use kafka::ids::Topic;
 use serde::{Serialize, Serializer};
-use simulator::observers::trace::layout::{abbreviated, counted, few};
+use simulator::observers::trace::layout::{counted, few};
 use simulator::scenarios::verbs::service::Guarantee;
-use simulator::scenarios::words::Span;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
+use simulator::simulation::incidents::What;
+use std::collections::BTreeMap;
 
-/// The most ids of one list in the JSON form.
-const MOST_LISTED: usize = 1000;
-
-/// The most characters of an id in a sentence.
-const LONGEST_ID: usize = 40;
-
-/// A way in which a service fails, from the most to the least specific.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Kind {
-    NeverConnected,
-    AbortedInput,
-    Lost,
-    Duplicated,
-    OutOfOrder,
-    KeepsCrashing,
-    Behind,
-    CommandFailed,
-    /// No record reached an output, or none could be read.
-    NotJudged,
-}
-
-/// One way in which the service has failed.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct ServiceFailure {
-    pub kind: Kind,
-    pub message: String,
-    /// The entry of `expect` that is violated.
-    expectation: Option<String>,
-    /// The first ids of the records concerned, and their number.
-    ids: Vec<Box<str>>,
-    count: u64,
-    /// The first of these records.
-    #[serde(skip)]
-    pub finding: Option<Finding>,
-    /// Whether no record at all has reached the output, which suggests a wrong topic or id.
-    #[serde(skip)]
-    pub has_no_output: bool,
-    /// The instance whose output may show the cause.
-    #[serde(skip)]
-    pub instance: Option<InstanceId>,
-}
+/// The kinds of failures that records can show.
+const OF_RECORDS: [Kind; 6] =
+    [Kind::AbortedInput, Kind::Lost, Kind::Differs, Kind::Duplicated, Kind::OutOfOrder, Kind::Behind];
 
 /// The result of one entry of `expect`.
 #[derive(Clone, Debug)]
 struct Checked {
     expectation: String,
     result: Check,
-    /// The number of committed input records, and of those with a committed output.
+    /// The number of committed input records, and of those with a committed output: in all, and in each topic.
     records: u64,
     arrived: u64,
+    arrived_in: BTreeMap<Topic, u64>,
+    /// The number of records that the result is about.
+    judged: u64,
+    /// The number of records whose output is wrong, possibly because Kafka has broken a guarantee.
+    excused: u64,
 }
 
 impl Serialize for Checked {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let arrived_in: serde_json::Map<_, _> =
+            self.arrived_in.iter().map(|(topic, count)| (topic.to_string(), (*count).into())).collect();
         let fields = serde_json::json!({
             "expectation": self.expectation,
             "result": self.result,
             "records": self.records,
             "arrived": self.arrived,
             "not_judged": self.result.why_not_judged(),
+            "arrived_in": arrived_in,
+            "excused": self.excused,
         });
         fields.serialize(serializer)
     }
@@ -84,153 +60,171 @@ pub(crate) struct ServiceVerdict {
     expectations: Vec<Checked>,
     /// How often an instance has exited by itself.
     exits: u64,
-    #[serde(skip)]
+    pub remarks: Vec<Remark>,
+    /// What the checks have left out, and hints for a failure.
     notes: Vec<String>,
-}
-
-/// Returns an id or a name of the user's, short enough for a sentence.
-pub(crate) fn named(id: &str) -> String {
-    abbreviated(id, LONGEST_ID).into_owned()
-}
-
-impl ServiceFailure {
-    fn new(kind: Kind, message: String, instance: Option<InstanceId>) -> ServiceFailure {
-        ServiceFailure {
-            kind,
-            message,
-            expectation: None,
-            ids: Vec::new(),
-            count: 0,
-            finding: None,
-            has_no_output: false,
-            instance,
-        }
-    }
-
-    /// Returns the failure for findings of one kind.
-    fn of(kind: Kind, flow: &Flow, findings: &[&Finding], service: &ServicePlan) -> Option<ServiceFailure> {
-        let first = *findings.first()?;
-        let count = findings.len() as u64;
-        let id = named(&first.id);
-        let outputs = flow.outputs();
-        let mut message = match &first.breach {
-            Breach::Missing { .. } if kind == Kind::Behind => format!(
-                "the service stays behind: {time} after the faults have stopped, {id} has not reached {outputs}",
-                time = Span(service.catch_up)
-            ),
-            Breach::Missing { .. } => format!("{id} never reached {outputs}"),
-            Breach::Duplicated(copies) => format!("{id} reached {outputs} {} times", copies.len()),
-            Breach::Aborted => format!("{id} reached {outputs}, although its transaction was aborted"),
-            Breach::Overtaken { by, output, .. } => {
-                format!(
-                    "{later} reached {output} before {id}, but follows it in {}",
-                    first.input.0,
-                    later = named(by)
-                )
-            }
-        };
-        if count > 1 {
-            message += &format!(" (and {})", counted(count - 1, "more record", "more records"));
-        }
-        Some(ServiceFailure {
-            expectation: Some(flow.expectation.to_string()),
-            ids: findings.iter().take(MOST_LISTED).map(|finding| finding.id.clone()).collect(),
-            count,
-            finding: Some(first.clone()),
-            has_no_output: flow.arrived == 0,
-            ..ServiceFailure::new(kind, message, None)
-        })
-    }
 }
 
 /// Returns as what a finding counts, if it counts yet.
 fn kind_of(finding: &Finding, guarantee: Guarantee, history: &ServiceHistory) -> Option<Kind> {
-    let is_passed = match finding.breach {
+    let (is_passed, kind) = match finding.breach {
         Breach::Aborted => return Some(Kind::AbortedInput),
         Breach::Duplicated(_) => return Some(Kind::Duplicated),
         Breach::Overtaken { .. } => return Some(Kind::OutOfOrder),
-        Breach::Missing { is_passed } => is_passed,
+        Breach::Differs(_) => return Some(Kind::Differs),
+        Breach::Missing { is_passed } => (is_passed, Kind::Lost),
+        Breach::EndsDifferently { is_passed, .. } => (is_passed, Kind::Differs),
     };
-    let is_progressing = match history.ending? {
+    let is_progressing = match history.ending.as_ref()? {
         Ending::Done => false,
-        Ending::OutOfTime { is_progressing } => is_progressing,
-        // The failure of the processes explains what is missing.
-        Ending::NeverConnected | Ending::KeptCrashing { .. } | Ending::Endless { .. } => return None,
+        Ending::OutOfTime { is_progressing, .. } => *is_progressing,
+        // The way in which the run has ended explains what is missing.
+        Ending::NeverConnected
+        | Ending::KeptCrashing { .. }
+        | Ending::Endless { .. }
+        | Ending::Stuck { .. }
+        | Ending::AtLimit => return None,
     };
     let may_still_arrive = !history.plan.is_test() && (!is_passed || is_progressing);
-    match guarantee {
-        _ if may_still_arrive => Some(Kind::Behind),
-        Guarantee::InOrder => None,
-        Guarantee::AtLeastOnce | Guarantee::ExactlyOnce => Some(Kind::Lost),
+    if may_still_arrive {
+        return Some(Kind::Behind);
+    }
+    (guarantee != Guarantee::InOrder).then_some(kind)
+}
+
+/// Returns the limit of Trial that a run has reached, as a reason why it is not judged.
+pub(super) fn limit_reached(history: &ServiceHistory) -> Option<&'static str> {
+    if history.observed.was_memory_full {
+        Some("Trial has reached its limit of memory, and has refused records; raise `--memory`")
+    } else if history.ending == Some(Ending::AtLimit) {
+        Some(
+            "the service was still catching up when Trial stopped waiting; lower `--rate`, or set `--catch-up`",
+        )
+    } else {
+        None
     }
 }
 
-/// Returns the result of an expectation that no record has violated.
-fn without_violation(flow: &Flow) -> Check {
-    let missing = flow.records - flow.arrived;
+/// Returns why the history may lack records of the service, if it may.
+pub(crate) fn why_incomplete(history: &ServiceHistory) -> Option<String> {
+    let mut expectations = history.plan.expectations.iter();
+    let unreadable = expectations.find_map(|expectation| why_unreadable(expectation, history));
+    limit_reached(history).map(str::to_owned).or(unreadable)
+}
+
+/// Returns the result of an expectation that no record has violated. `pending` records may still arrive.
+fn without_violation(flow: &Flow, excused: u64, pending: u64) -> Check {
     if let Some(reason) = &flow.unreadable {
         Check::NotJudged(reason.clone())
     } else if flow.records == 0 {
         Check::NotJudged(format!("{} has no committed record with an id", flow.expectation.input))
-    } else if flow.arrived == 0 {
+    } else if excused >= flow.records {
+        Check::NotJudged("Kafka has broken a guarantee for every record".to_owned())
+    } else if flow.arrived == 0 && flow.derived == 0 {
         Check::NotJudged(format!("no record has reached {}", flow.outputs()))
-    } else if missing > 0 && flow.expectation.guarantee != Guarantee::InOrder {
-        Check::NotJudged(format!("{} not arrived yet", counted(missing, "record has", "records have")))
+    } else if pending > 0 {
+        Check::NotJudged(format!("{} not arrived yet", counted(pending, "record has", "records have")))
     } else {
         Check::Passed
     }
 }
 
 impl ServiceVerdict {
-    pub fn of(history: &ServiceHistory, incidents: &[Incident]) -> ServiceVerdict {
-        let service = &history.plan;
-        let exits = incidents.iter().filter(|incident| matches!(incident.what, What::Exited(_)));
+    pub fn of(history: &ServiceHistory, cluster: &ClusterHistory) -> ServiceVerdict {
+        let exits = cluster.incidents.iter().filter(|incident| matches!(incident.what, What::Exited(_)));
+        let flows = Flows::of(history);
         let mut verdict = ServiceVerdict {
-            failures: Vec::from_iter(process_failure(history, incidents)),
+            failures: Vec::new(),
             expectations: Vec::new(),
-            exits: if service.is_test() { 0 } else { exits.count() as u64 },
+            exits: if history.plan.is_test() { 0 } else { exits.count() as u64 },
+            remarks: remarks::all(history, cluster, &flows.all),
             notes: Vec::new(),
         };
-        let flows = Flows::of(service, &history.logs);
+        verdict.failures.extend(ServiceFailure::of_processes(history, &cluster.incidents));
+        verdict.failures.extend(ServiceFailure::of_stall(history, &flows.all));
+        let damage = Damage::of(cluster);
         for flow in &flows.all {
-            verdict.add(flow, history);
+            verdict.add(flow, history, &damage);
         }
-        if flows.all.is_empty() && service.is_fed() {
-            verdict.notes.push("not judged: the service's output, because there is no --expect".to_owned());
-            if let (Some(Ending::OutOfTime { .. }), Some(partition)) = (history.ending, flows.unfinished) {
-                let time = Span(service.catch_up);
-                let message = format!(
-                    "the service stays behind: {time} after the faults have stopped, it has not finished {partition}"
-                );
-                verdict.failures.push(ServiceFailure::new(Kind::Behind, message, None));
-            }
+        if let (true, Some(Ending::OutOfTime { .. }), Some(partition)) =
+            (flows.all.is_empty(), &history.ending, flows.unfinished)
+        {
+            let message = format!("{}, it has not finished {partition}", stays_behind(history));
+            verdict.failures.push(ServiceFailure::new(Kind::Behind, message, None));
         }
-        if verdict.failures.iter().any(|failure| failure.kind == Kind::Behind) {
-            for group in &history.rebalancing {
-                verdict.notes.push(format!(
-                    "the group {} is in a rebalance, in which a member that has ended can cost a session timeout",
-                    named(group)
-                ));
-            }
-            verdict.notes.push("--catch-up gives the service more time".to_owned());
+        if let Some(reason) = limit_reached(history) {
+            verdict.withdraw(reason, history);
+        }
+        verdict.add_hints(history);
+        verdict.require_judgements(history);
+        for remark in verdict.remarks.iter().filter(|remark| remark.fails) {
+            let message = format!("{} (--fail-on {})", remark.text(), remark.kind.name());
+            verdict.failures.push(ServiceFailure::new(Kind::Remarked(remark.kind), message, remark.instance));
         }
         verdict.failures.shared_sort_by_key(|failure| failure.kind);
         verdict
     }
 
-    fn add(&mut self, flow: &Flow, history: &ServiceHistory) {
-        let expectation = flow.expectation.to_string();
-        let mut result = without_violation(flow);
-        for kind in [Kind::AbortedInput, Kind::Lost, Kind::Duplicated, Kind::OutOfOrder, Kind::Behind] {
-            let is_of_kind =
-                |finding: &&Finding| kind_of(finding, flow.expectation.guarantee, history) == Some(kind);
-            let findings: Vec<&Finding> = flow.findings.iter().filter(is_of_kind).collect();
-            let Some(failure) = ServiceFailure::of(kind, flow, &findings, &history.plan) else { continue };
-            self.failures.push(failure);
+    fn add(&mut self, flow: &Flow, history: &ServiceHistory, damage: &Damage<'_>) {
+        let guarantee = flow.expectation.guarantee;
+        let mut by_kind: BTreeMap<Option<Kind>, Vec<&Finding>> = BTreeMap::new();
+        let mut excused = Vec::new();
+        let mut records = None;
+        for finding in &flow.findings {
+            let records =
+                records.get_or_insert_with(|| Records::of(&flow.expectation, &history.observed.logs));
+            match kind_of(finding, guarantee, history) {
+                // A record that is still waiting has not been judged in any case.
+                Some(kind) if kind != Kind::Behind && damage.explains(finding, records) => {
+                    excused.push(finding)
+                }
+                kind => by_kind.entry(kind).or_default().push(finding),
+            }
+        }
+        let count = |kind| by_kind.get(&kind).map_or(0, Vec::len) as u64;
+        let pending =
+            if guarantee == Guarantee::InOrder { 0 } else { count(None) + count(Some(Kind::Behind)) };
+        let covered = if guarantee == Guarantee::InOrder { flow.arrived } else { flow.records };
+        let judged = covered.saturating_sub(excused.len() as u64);
+        let mut result = without_violation(flow, excused.len() as u64, pending);
+        for kind in OF_RECORDS {
+            let Some(findings) = by_kind.get(&Some(kind)) else { continue };
+            self.failures.extend(ServiceFailure::of_findings(kind, flow, findings, history));
             // A service that is behind fails, but it may still keep its guarantee.
             if kind != Kind::Behind {
                 result = Check::Failed;
             }
+        }
+        self.add_notes(flow, &excused, history);
+        self.expectations.push(Checked {
+            expectation: flow.expectation.to_string(),
+            result,
+            records: flow.records,
+            arrived: flow.arrived,
+            arrived_in: flow.arrived_in.clone(),
+            judged,
+            excused: excused.len() as u64,
+        });
+    }
+
+    /// Says what the check of an expectation has left out.
+    fn add_notes(&mut self, flow: &Flow, excused: &[&Finding], history: &ServiceHistory) {
+        let input = flow.expectation.input;
+        if let Some(first) = excused.first() {
+            self.notes.push(format!(
+                "not judged: {} for which Kafka broke a guarantee; the first: {}",
+                counted(excused.len() as u64, "record", "records"),
+                sentence(first, flow)
+            ));
+        }
+        if flow.superseded > 0 {
+            self.notes.push(format!(
+                "not judged: {} that compaction removed from {input} before the service had finished them",
+                counted(flow.superseded, "record", "records")
+            ));
+        }
+        if let Some(baseline) = history.observed.baselines.get(&flow.expectation.to_string()) {
+            self.notes.extend(baseline.left_out());
         }
         if flow.arrived == 0 && flow.records > 0 && !flow.other_ids.is_empty() {
             let ids: Vec<String> =
@@ -239,20 +233,50 @@ impl ServiceVerdict {
                 "{outputs} has records, but none with an id of {input} in its {record_id}. They have {ids}; see \
                  --record-id",
                 outputs = flow.outputs(),
-                input = flow.expectation.input,
                 record_id = history.plan.record_id,
                 ids = few(&ids, ", ")
             ));
         }
-        // A run that is over must not pass with an expectation that it has not judged.
-        if let Check::NotJudged(reason) = &result
-            && history.ending.is_some()
-            && self.failures.is_empty()
-        {
-            let message = format!("{expectation} was not judged: {reason}");
-            self.failures.push(ServiceFailure::new(Kind::NotJudged, message, None));
+    }
+
+    /// Takes back all that a run has shown, because Trial's own limit has disturbed the service.
+    fn withdraw(&mut self, reason: &str, history: &ServiceHistory) {
+        let has_failed = !self.failures.is_empty();
+        self.failures.clear();
+        self.remarks.clear();
+        for checked in &mut self.expectations {
+            checked.result = Check::NotJudged(reason.to_owned());
         }
-        self.expectations.push(Checked { expectation, result, records: flow.records, arrived: flow.arrived });
+        if self.expectations.is_empty() && (has_failed || history.plan.is_fed()) {
+            self.failures.push(ServiceFailure::new(Kind::NotJudged, format!("not judged: {reason}"), None));
+        }
+    }
+
+    fn add_hints(&mut self, history: &ServiceHistory) {
+        if self.failures.iter().all(|failure| failure.kind != Kind::Behind) {
+            return;
+        }
+        for group in &history.rebalancing {
+            self.notes.push(format!(
+                "the group {} is in a rebalance, which waits for each member until its session or its \
+                 max.poll.interval.ms ends",
+                named(group)
+            ));
+        }
+        self.notes.push("--catch-up gives the service more time".to_owned());
+    }
+
+    /// Fails a run that is over, and that would otherwise pass with an expectation that it has not judged.
+    fn require_judgements(&mut self, history: &ServiceHistory) {
+        if history.ending.is_none() || !self.failures.is_empty() {
+            return;
+        }
+        for checked in &self.expectations {
+            if let Check::NotJudged(reason) = &checked.result {
+                let message = format!("{} was not judged: {reason}", checked.expectation);
+                self.failures.push(ServiceFailure::new(Kind::NotJudged, message, None));
+            }
+        }
     }
 
     /// Returns a line for each failure.
@@ -260,21 +284,21 @@ impl ServiceVerdict {
         self.failures.iter().map(|failure| format!("the service FAILS: {}", failure.message)).collect()
     }
 
-    /// Returns the remarks that are not failures.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
 
-    /// Returns a clause for each expectation, and one for the exits of instances.
+    /// Returns the remarks that are neither failures nor among the [`ServiceVerdict::totals`].
+    pub fn own_line_remarks(&self) -> impl Iterator<Item = &Remark> {
+        self.remarks.iter().filter(|remark| !remark.fails && !remark.is_total())
+    }
+
+    /// Returns a clause for each expectation, and for each figure that most runs have.
     pub fn totals(&self) -> Vec<String> {
-        let clause = |one: &Checked| match &one.result {
-            Check::NotJudged(reason) => format!("{} not judged: {reason}", one.expectation),
-            Check::Passed => {
-                format!("{} kept for {}", one.expectation, counted(one.arrived, "record", "records"))
-            }
-            Check::Failed => format!("{} VIOLATED", one.expectation),
-        };
-        let mut clauses: Vec<String> = self.expectations.iter().map(clause).collect();
+        let mut clauses: Vec<String> = self.expectations.iter().map(Checked::clause).collect();
+        clauses.extend(
+            self.remarks.iter().filter(|remark| remark.is_total()).map(|remark| remark.message.clone()),
+        );
         if self.exits > 0 {
             clauses.push(counted(self.exits, "exit of an instance", "exits of instances"));
         }
@@ -282,47 +306,41 @@ impl ServiceVerdict {
     }
 }
 
-/// Returns the failure that the command's processes show, whatever their output is.
-fn process_failure(history: &ServiceHistory, incidents: &[Incident]) -> Option<ServiceFailure> {
-    let service = &history.plan;
-    let mut exits = incidents.iter().rev().filter_map(|incident| match incident.what {
-        What::Exited(exit) => Some((incident.instance?, exit)),
-        _ => None,
-    });
-    let (kind, message, instance) = match history.ending? {
-        Ending::NeverConnected => match exits.next() {
-            Some((instance, exit)) => {
-                let message = format!("the service never connected: it keeps exiting, last with {exit}");
-                (Kind::NeverConnected, message, instance)
+impl Remark {
+    fn is_total(&self) -> bool {
+        matches!(self.kind, RemarkKind::Duplicated | RemarkKind::Delay)
+    }
+
+    /// Returns whether the remark says that the run has not tested what it seems to.
+    pub fn is_about_untested(&self) -> bool {
+        matches!(self.kind, RemarkKind::NoFault | RemarkKind::NoExpectation)
+    }
+
+    /// Returns the remark as a sentence that makes sense alone.
+    fn text(&self) -> String {
+        if self.is_about_untested() { format!("not tested: {}", self.message) } else { self.message.clone() }
+    }
+
+    pub fn line(&self) -> String {
+        if self.is_about_untested() { self.text() } else { format!("remark: {}", self.message) }
+    }
+}
+
+impl Checked {
+    fn clause(&self) -> String {
+        match &self.result {
+            Check::NotJudged(reason) => format!("{} not judged: {reason}", self.expectation),
+            Check::Failed => format!("{} VIOLATED", self.expectation),
+            Check::Passed => {
+                let mut clause =
+                    format!("{} kept for {}", self.expectation, counted(self.judged, "record", "records"));
+                if self.arrived > 0 && (self.arrived_in.len() > 1 || self.arrived < self.judged) {
+                    let counts: Vec<String> =
+                        self.arrived_in.iter().map(|(topic, count)| format!("{count} in {topic}")).collect();
+                    clause += &format!(" ({})", few(&counts, ", "));
+                }
+                clause
             }
-            None => {
-                let message =
-                    format!("the service never connected: it sent no request in {}", Span(service.catch_up));
-                (Kind::NeverConnected, message, InstanceId(1))
-            }
-        },
-        Ending::KeptCrashing { instance, crashes } => {
-            let (_, exit) = exits.find(|(other, exit)| *other == instance && !exit.is_success())?;
-            let message = format!(
-                "the service keeps crashing: {instance} exited {crashes} times by itself, last with {exit}"
-            );
-            (Kind::KeepsCrashing, message, instance)
         }
-        Ending::Endless { is_stuck } => {
-            let why = if is_stuck {
-                "all its threads wait without a timeout"
-            } else {
-                "it is still running after more than a day of virtual time"
-            };
-            (Kind::CommandFailed, format!("the command does not end: {why}"), InstanceId(1))
-        }
-        Ending::Done if service.is_test() => match exits.next()? {
-            (instance, exit) if !exit.is_success() => {
-                (Kind::CommandFailed, format!("the command failed with {exit}"), instance)
-            }
-            _ => return None,
-        },
-        Ending::Done | Ending::OutOfTime { .. } => return None,
-    };
-    Some(ServiceFailure::new(kind, message, Some(instance)))
+    }
 }

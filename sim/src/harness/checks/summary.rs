@@ -1,5 +1,6 @@
 //! The verdict of a session in words. Losses and violations come first, and long lists are shortened.
 
+use super::remarks::Remark;
 use super::service::ServiceVerdict;
 use crate::harness::history::Check;
 use crate::harness::history::audit::{Application, Audit, LostRecord, Records, Transactions};
@@ -34,6 +35,7 @@ pub(super) fn lines(audit: &Audit, service: Option<&ServiceVerdict>, is_ok: bool
     lines.extend(audit.unknown_names.iter().map(|line| format!("FAILED: {line}")));
     lines.extend(audit.failed_steps.iter().flat_map(|step| step.lines()).map(str::to_owned));
     lines.extend(service.into_iter().flat_map(ServiceVerdict::notes).cloned());
+    lines.extend(service.into_iter().flat_map(ServiceVerdict::own_line_remarks).map(Remark::line));
     lines.extend(failed_transactions(&audit.transactions));
     lines.extend(unavailable(&audit.records));
     lines.extend(notes.into_iter().map(|(_, line)| line));
@@ -74,21 +76,35 @@ fn ids<'a>(ids: impl Iterator<Item = &'a str>, count: u64) -> String {
 }
 
 fn lost_records(all: &Records) -> Vec<String> {
-    if all.lost_count == 0 {
-        return Vec::new();
+    let acknowledged = |count| counted(count, "acknowledged record", "acknowledged records");
+    let (of_clients, of_kafka): (Vec<_>, Vec<_>) =
+        all.lost.iter().cloned().partition(|lost| lost.has_reused_sequence);
+    let mut lines = Vec::new();
+    if all.dropped_as_duplicates > 0 {
+        let count = acknowledged(all.dropped_as_duplicates);
+        lines.push(format!("a client LOST {count}, because it reused a sequence number:"));
+        lines.extend(listed(&of_clients));
     }
-    let allowed: Option<BTreeSet<&str>> = all.lost.iter().map(|lost| lost.allowed_by).collect();
-    let allowed = allowed
-        .map_or_else(String::new, |by| format!(", as allowed by {}", Vec::from_iter(by).join(" and ")));
-    let heading = format!(
-        "Kafka LOST {}{allowed}:",
-        counted(all.lost_count, "acknowledged record", "acknowledged records")
-    );
+    if all.lost_count > all.dropped_as_duplicates {
+        let allowed: Option<BTreeSet<&str>> = of_kafka.iter().map(|lost| lost.allowed_by).collect();
+        let allowed = allowed
+            .map_or_else(String::new, |by| format!(", as allowed by {}", Vec::from_iter(by).join(" and ")));
+        lines.push(format!(
+            "Kafka LOST {}{allowed}:",
+            acknowledged(all.lost_count - all.dropped_as_duplicates)
+        ));
+        lines.extend(listed(&of_kafka));
+    }
+    lines
+}
+
+/// Returns a line for each series of consecutive lost records.
+fn listed(lost: &[LostRecord]) -> Vec<String> {
     let follows = |one: &LostRecord, next: &LostRecord| {
         (&one.topic, one.partition, &one.cause) == (&next.topic, next.partition, &next.cause)
             && one.offset.map(|offset| offset + 1) == next.offset
     };
-    let runs = all.lost.chunk_by(follows);
+    let runs = lost.chunk_by(follows);
     let line = |run: &[LostRecord]| {
         let LostRecord { topic, partition, offset, cause, .. } = &run[0];
         let place = offset.map_or_else(
@@ -104,7 +120,7 @@ fn lost_records(all: &Records) -> Vec<String> {
             ),
         }
     };
-    [heading].into_iter().chain(shortened(runs.clone().map(line), runs.count())).collect()
+    shortened(runs.clone().map(line), runs.count()).collect()
 }
 
 fn application_losses(application: &Application) -> Vec<String> {
@@ -307,6 +323,7 @@ mod tests {
             id: Some(format!("m{offset}").into()),
             cause: "truncated".to_owned(),
             allowed_by: Some("acks=1"),
+            has_reused_sequence: false,
         };
         let all =
             Records { lost_count: 8, lost: (3..10).chain([12]).map(lost).collect(), ..Records::default() };

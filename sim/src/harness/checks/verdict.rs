@@ -8,8 +8,8 @@ use serde::Serialize;
 
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Verdict {
-    /// Whether no property was violated, the application has not failed, and no step has failed. A loss that the
-    /// settings allow, such as with `acks=1`, counts only if the application reported the record as acknowledged.
+    /// Whether no property was violated, and neither the application, its client library nor a step has failed. A loss
+    /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as acknowledged.
     #[serde(rename = "ok")]
     pub is_ok: bool,
     /// The verdict as lines for a terminal, with losses and violations first.
@@ -24,9 +24,10 @@ pub(crate) struct Verdict {
 impl Verdict {
     pub fn of(cluster: &ClusterHistory) -> Verdict {
         let audit = cluster.audit.clone();
-        let service = cluster.service.as_ref().map(|service| ServiceVerdict::of(service, &cluster.incidents));
+        let service = cluster.service.as_ref().map(|service| ServiceVerdict::of(service, cluster));
         let is_ok = audit.violations.is_empty()
             && audit.failed_steps.is_empty()
+            && audit.records.dropped_as_duplicates == 0
             && audit.application.as_ref().is_none_or(|application| !application.fails)
             && service.as_ref().is_none_or(|service| service.failures.is_empty());
         Verdict { is_ok, summary: summary::lines(&audit, service.as_ref(), is_ok), audit, service }

@@ -20,6 +20,8 @@ pub(super) struct Account {
     pub period: Option<RangeInclusive<Time>>,
     /// Whether the record is lost, so that even an acknowledged write may have been disturbed.
     pub is_lost: bool,
+    /// Whether the cause may be a state that the service has kept or lost, so that the faults before the record matter.
+    pub shows_earlier_faults: bool,
     /// What did not happen.
     pub remark: Option<String>,
     /// The request that was the mistake, and what was wrong with it, as the predicate of a sentence.

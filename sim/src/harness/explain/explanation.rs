@@ -2,9 +2,9 @@
 //! which faults hit it.
 
 use super::account::{AFTERMATH, Account, IN_FLIGHT};
-use super::wording::{Actor, Event, seconds, stall};
+use super::wording::{Actor, Event, is_forced_expiry, seconds, stall};
 use super::{mistake, reported};
-use crate::harness::checks::service::{Kind, ServiceFailure};
+use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::audit::RecordFailure;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Stall, Traffic};
@@ -39,9 +39,13 @@ pub(crate) struct Explanation {
 impl Explanation {
     /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
     pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
-        let Some(finding) = &failure.finding else { return Some(Explanation::of_process(failure, cluster)) };
+        let Some((finding, input)) =
+            failure.finding.as_ref().and_then(|finding| Some((finding, finding.input?)))
+        else {
+            return Some(Explanation::of_process(failure, cluster));
+        };
         let traffic = cluster.recording.as_ref()?.traffic(&mistake::followed(finding))?;
-        let mut account = mistake::account(finding, &traffic, cluster);
+        let mut account = mistake::account(finding, input, &traffic, cluster);
         account.is_lost = failure.kind == Kind::Lost;
         // If no record at all has arrived, the expectation may be wrong, and not the service.
         if failure.has_no_output && account.remark.is_some() {
@@ -73,7 +77,8 @@ impl Explanation {
             .iter()
             .filter(is_own)
             .partition(|incident| matches!(incident.what, What::Exited(_)));
-        let mut listed = last(&faults, MOST_FAULTS).to_vec();
+        let mut listed =
+            last(&faults, if failure.finding.is_some() { MOST_INCIDENTS } else { MOST_FAULTS }).to_vec();
         // The message of the failure has the only exit of a test.
         if cluster.has_instances() {
             listed.extend(last(&exits, MOST_INCIDENTS / 2));
@@ -90,7 +95,15 @@ impl Explanation {
         let mut events: Vec<Event> =
             account.shown.iter().map(|index| Event::of_exchange(*index, traffic, cluster)).collect();
         events.append(&mut account.events);
-        for incident in incidents_around(&shown, &cluster.incidents) {
+        let mut incidents = incidents_around(&shown, &cluster.incidents);
+        if account.shows_earlier_faults
+            && let Some(first) = shown.first()
+        {
+            let earlier =
+                cluster.incidents.iter().filter(|one| one.at < first.at && one.what != What::Started);
+            incidents.extend(earlier.rev().take(MOST_FAULTS));
+        }
+        for incident in incidents {
             let mut event = Event::of_incident(incident, cluster);
             // A request is listed when it is sent, and an error is injected when it arrives. The cause must come first.
             if let Some(refused) = shown.iter().find(|exchange| has_error_of(exchange, incident)) {
@@ -121,6 +134,11 @@ impl Explanation {
             format!("{}'s {api} request at {} {what}", Actor::of(exchange, cluster), seconds(exchange.at))
         });
         Explanation { events, remark: account.remark, mistake }
+    }
+
+    /// Leaves out the request that would be the mistake if the service were meant to copy each record once.
+    pub(super) fn without_mistake(self) -> Explanation {
+        Explanation { mistake: None, ..self }
     }
 
     /// Returns the time of the last event.
@@ -176,7 +194,7 @@ fn faults_near(sent: Time, traffic: &Traffic) -> Vec<&FaultSpan> {
 /// that follows the last. Without requests, returns the last incidents of the run.
 fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&'a Incident> {
     let mut own: Vec<&Incident> =
-        incidents.iter().filter(|incident| !matches!(incident.what, What::Started | What::Added)).collect();
+        incidents.iter().filter(|incident| incident.what != What::Started).collect();
     let (Some(first), Some(latest)) = (shown.first(), shown.last()) else {
         return last(&own, MOST_INCIDENTS / 2).to_vec();
     };
@@ -192,18 +210,31 @@ fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&
             && Some(*incident) != refusal
     });
     let (during, after) = own.split_at(own.partition_point(|incident| incident.at <= latest.at));
-    // The sessions and transactions of an instance that has ended would have timed out in any case.
-    let follows_ending = |incident: &Incident| {
-        !incident.what.is_ending()
-            && own.iter().any(|other| other.at == incident.at && other.what.is_ending())
-    };
     let mut listed = Vec::from_iter(refusal);
-    listed.extend(during.iter().filter(|incident| !follows_ending(incident)).take(MOST_INCIDENTS));
+    listed.extend(during.iter().filter(|incident| !is_forced_expiry(incident)).take(MOST_INCIDENTS));
+    // The user cannot see from the service's settings that Trial has ended a timeout early, so none is left out.
+    listed.extend(own.iter().filter(|incident| is_forced_expiry(incident)));
+    // The user may not have asked for the instance that has handled the record.
+    for exchange in shown {
+        let is_its_start = |one: &&Incident| one.what == What::Added && one.instance == exchange.instance;
+        let added = incidents.iter().filter(is_its_start).rfind(|one| one.at <= exchange.at);
+        if let Some(added) = added.filter(|added| !listed.contains(added)) {
+            listed.push(added);
+        }
+    }
     // Once a write has its response, the end of its process no longer affects it.
     if !shown.iter().any(|exchange| matches!(exchange.about, About::Produced(_)) && exchange.result.is_some())
     {
         listed.extend(after.iter().find(|incident| incident.what.is_ending()));
     }
+    // An expiry says nothing without the end or the pause of the process at the same moment.
+    for incident in after {
+        let has_expiry = after.iter().any(|other| other.at == incident.at && is_forced_expiry(other));
+        if has_expiry && !listed.contains(incident) {
+            listed.push(incident);
+        }
+    }
+    listed.shared_sort_by_key(|incident| (incident.at, is_forced_expiry(incident)));
     listed
 }
 

@@ -2,10 +2,10 @@
 
 use super::account::{AFTERMATH, Account};
 use super::wording::{Actor, seconds};
-use crate::harness::checks::flow::{Breach, Finding};
-use crate::harness::checks::service::named;
+use crate::harness::checks::finding::{Breach, Finding};
+use crate::harness::checks::named;
 use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Traffic};
-use crate::harness::history::{ClusterHistory, Place};
+use crate::harness::history::{ClusterHistory, Entry as LogEntry, Place, Removal};
 use kafka::ids::{Offset, Topic};
 use kafka::messages::ApiKey;
 use kafka::messages::fetch::IsolationLevel;
@@ -24,16 +24,23 @@ const MEMBER_SINCE: i16 = 3;
 pub(super) fn followed(finding: &Finding) -> Followed {
     let others =
         if let Breach::Overtaken { by, .. } = &finding.breach { vec![by.clone()] } else { Vec::new() };
-    Followed { id: finding.id.clone(), place: Some(finding.input), others }
+    Followed { id: finding.id.clone(), place: finding.input, others }
 }
 
-pub(super) fn account(finding: &Finding, traffic: &Traffic, cluster: &ClusterHistory) -> Account {
-    let selection = Selection { finding, traffic, cluster };
+/// `input` is the place of the finding's record.
+pub(super) fn account(
+    finding: &Finding,
+    input: Place,
+    traffic: &Traffic,
+    cluster: &ClusterHistory,
+) -> Account {
+    let selection = Selection { finding, input, traffic, cluster };
     let mut account = match &finding.breach {
         Breach::Missing { is_passed } => selection.of_missing(*is_passed),
         Breach::Duplicated(copies) => selection.of_duplicate(copies),
         Breach::Overtaken { by, output, later } => selection.of_overtaken(by, (*output, *later)),
         Breach::Aborted => selection.of_aborted(),
+        Breach::Differs(_) | Breach::EndsDifferently { .. } => selection.of_difference(),
     };
     if let Some((request, _)) = account.mistake {
         account.shown.push(request);
@@ -46,11 +53,22 @@ pub(super) fn account(finding: &Finding, traffic: &Traffic, cluster: &ClusterHis
 
 struct Selection<'a> {
     finding: &'a Finding,
+    input: Place,
     traffic: &'a Traffic,
     cluster: &'a ClusterHistory,
 }
 
 impl Selection<'_> {
+    /// Returns the record that the history has at a place.
+    fn entry_at(&self, place: Place) -> &LogEntry {
+        let logs = &self.cluster.service.as_ref().expect("a finding is about a service").observed.logs;
+        logs[&place.0.topic]
+            .entries
+            .iter()
+            .rfind(|entry| entry.place == place)
+            .expect("a finding has its records")
+    }
+
     fn fetches(&self) -> Vec<usize> {
         self.traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)))
     }
@@ -66,7 +84,7 @@ impl Selection<'_> {
     fn other_topic(&self) -> Option<Topic> {
         let writes = self.traffic.writes(&self.finding.id).into_iter();
         let topics = writes.map(|write| self.traffic.produced(write).partition.topic);
-        topics.filter(|topic| *topic != self.finding.input.0.topic).min()
+        topics.filter(|topic| *topic != self.input.0.topic).min()
     }
 
     /// Returns the latest response with the record that the sender of the request `index` had received by then.
@@ -117,7 +135,7 @@ impl Selection<'_> {
 
     fn of_missing(&self, is_passed: bool) -> Account {
         let id = named(&self.finding.id);
-        let (input, offset) = self.finding.input;
+        let (input, offset) = self.input;
         let fetches = self.fetches();
         let writes = self.writes(&self.finding.id);
         let last = |all: &[usize]| all[all.len().saturating_sub(MOST_SHOWN)..].to_vec();
@@ -125,6 +143,17 @@ impl Selection<'_> {
         account.shown.extend(self.traffic.passing_commit());
         let commit = self.traffic.passing_commit().filter(|_| writes.is_empty() && !fetches.is_empty());
         let has_ended = commit.is_some_and(|commit| self.has_ended_after(commit));
+        if self.entry_at(self.input).removed_early == Some(Removal::Deletion) && writes.is_empty() {
+            let remark =
+                format!("{id} was deleted from {input} before the service had finished it; see retention.ms");
+            return Account { remark: Some(remark), ..account };
+        }
+        if let Some(write) = self.dropped_as_duplicate(&writes) {
+            let what = format!(
+                "gave {id} the sequence number of another record, so the broker dropped it as a duplicate"
+            );
+            return Account { mistake: Some((write, what)), ..account };
+        }
         if writes.is_empty()
             && let Some(topic) = self.other_topic()
         {
@@ -137,9 +166,12 @@ impl Selection<'_> {
                 .extend(last(&self.traffic.select(|one| matches!(one.about, About::Acknowledged(_)))));
             return Account { remark: Some(remark), ..account };
         }
-        if commit.is_some() && !self.has_fault_until(Time::NEVER) {
+        // A commit is too early only if a fault then keeps the service from writing.
+        if commit.is_some_and(|commit| !self.has_fault_until(self.traffic.exchanges[commit].at + AFTERMATH))
+            && (self.finding.without_faults.is_none() || !self.has_fault_until(Time::NEVER))
+        {
             let remark = format!(
-                "no Produce request had {id}, and the run had no fault: the service skips it, or changes its id"
+                "no Produce request had {id}, and no fault came near it: the service skips it, or changes its id"
             );
             return Account { remark: Some(remark), ..account };
         }
@@ -207,13 +239,31 @@ impl Selection<'_> {
         account
     }
 
+    /// Returns the one of `writes` that a broker has acknowledged without appending the record, if there is one.
+    fn dropped_as_duplicate(&self, writes: &[usize]) -> Option<usize> {
+        let mut lost = self.cluster.audit.records.lost.iter();
+        let lost =
+            lost.find(|lost| lost.has_reused_sequence && lost.id.as_ref() == Some(&self.finding.id))?;
+        writes
+            .iter()
+            .copied()
+            .find(|write| self.traffic.produced(*write).base_offset.map(|it| it.0) == lost.offset)
+    }
+
+    /// Only the service knows why it has computed another output, so no request is named as the mistake.
+    fn of_difference(&self) -> Account {
+        let writes = self.writes(&self.finding.id);
+        let mut shown: Vec<usize> = writes.iter().rev().take(MOST_SHOWN).copied().collect();
+        shown.extend(shown.clone().into_iter().filter_map(|write| self.fetch_before(write)));
+        Account { shown, shows_earlier_faults: true, ..Account::default() }
+    }
+
     /// Returns the request that has written each copy, as far as one is found, in the order of the requests.
     fn writers(&self, id: &str, copies: &[Place]) -> Vec<usize> {
-        let logs = &self.cluster.service.as_ref().expect("a finding is about a service").logs;
         let mut left = self.writes(id);
         let mut found = Vec::new();
         for &(partition, offset) in copies {
-            let (base_offset, crc) = logs.batch_at((partition, offset)).expect("a copy is in a batch");
+            let (base_offset, crc) = self.entry_at((partition, offset)).batch;
             let position = |is_it: &dyn Fn(&Produced) -> bool| {
                 left.iter().position(|index| {
                     self.traffic.produced(*index).partition == partition
@@ -239,7 +289,7 @@ impl Selection<'_> {
         (began..self.traffic.end_after(write)?).rfind(|index| {
             let one = &self.traffic.exchanges[*index];
             one.result == Some(Ok(()))
-                && matches!(one.about, About::Committed { offset, producer, .. } if producer == own && offset > self.finding.input.1)
+                && matches!(one.about, About::Committed { offset, producer, .. } if producer == own && offset > self.input.1)
         })
     }
 
@@ -266,7 +316,7 @@ impl Selection<'_> {
         let offsets = [first, second].map(|write| self.offsets_with(write));
         let mut shown: Vec<usize> =
             fetches.into_iter().chain(offsets).flatten().chain([first, second]).collect();
-        shown.extend((first..second).find(|index| self.committed(*index) > Some(self.finding.input.1)));
+        shown.extend((first..second).find(|index| self.committed(*index) > Some(self.input.1)));
         let mistake = if fetches[0] == fetches[1] {
             Some((second, self.why_sent_again(first, second)))
         } else {
@@ -314,7 +364,7 @@ impl Selection<'_> {
             ));
         }
         let moves_back = |index: &usize| {
-            self.committed(*index).is_some_and(|offset| offset <= self.finding.input.1)
+            self.committed(*index).is_some_and(|offset| offset <= self.input.1)
                 && self.has_taken_effect(*index)
         };
         if let Some(commit) =

@@ -1,10 +1,13 @@
 //! What one run of `trial test` has shown, in words.
 
 use super::explanation::Explanation;
-use crate::harness::checks::service::{Kind, ServiceFailure, ServiceVerdict};
+use crate::harness::checks::failure::{Kind, ServiceFailure};
+use crate::harness::checks::remarks::Remark;
+use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::checks::{Failure, Judged, Outcome, Unjudged};
 use crate::harness::history::{ClusterHistory, History};
-use simulator::observers::trace::layout::counted;
+use crate::harness::plan::RemarkKind;
+use simulator::observers::trace::layout::{abbreviated, counted};
 use simulator::search::why::failure::Failure as KafkaFailure;
 use simulator::simulation::incidents::{Incident, What};
 
@@ -13,8 +16,16 @@ const FATAL_ERRORS: &str = "the faults included errors that a client may not ret
 
 const NO_FAULT: &str = "no random fault was injected; the first comes a few seconds after the first request";
 
+const FAILS_WITHOUT_FAULTS: &str = "this expectation already fails without faults";
+
+const OTHER_GUARANTEES: &str = "if the service filters, batches or fans out on purpose, expect `same-as-without-faults`, \
+    or `at-least-as-without-faults` to allow repeats";
+
 /// The most failures of Kafka in one run whose cause is searched.
 const MOST_FLAWS: usize = 3;
+
+/// The most characters of a line of output that a passing run quotes.
+const LONGEST_LINE: usize = 200;
 
 /// The text may quote the user's program, so it must be escaped for the place where it is shown.
 pub(crate) struct Report {
@@ -24,7 +35,8 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    pub fn of(history: &History, judged: &Judged) -> Report {
+    /// `fails_without_faults` says whether the expectation that has failed does so in a run without faults too.
+    pub fn of(history: &History, judged: &Judged, fails_without_faults: bool) -> Report {
         let cluster = &history.clusters[judged.cluster];
         let verdict = &judged.verdict;
         let service = verdict.service.as_ref().expect("a run of `trial test` has a `service` step");
@@ -37,7 +49,7 @@ impl Report {
             }
         } else {
             let mut report = match judged.service_failure() {
-                Some(failure) => Report::of_failure(failure, service, history, cluster),
+                Some(failure) => Report::of_failure(failure, service, cluster, fails_without_faults),
                 None => Report {
                     headline: totals(judged.outcome, service, history, cluster),
                     lines: Vec::new(),
@@ -46,6 +58,12 @@ impl Report {
             };
             report.lines.extend(verdict.damage());
             report.lines.extend_from_slice(service.notes());
+            report.lines.extend(service.own_line_remarks().map(Remark::line));
+            // The output is long, so it follows the hints.
+            report
+                .lines
+                .extend(judged.service_failure().map_or(Vec::new(), |failure| output(failure, history)));
+            report.lines.extend(last_words_of_idle_instance(service, judged, history));
             report
         };
         let lines = &mut report.lines;
@@ -71,12 +89,23 @@ impl Report {
     fn of_failure(
         failure: &ServiceFailure,
         service: &ServiceVerdict,
-        history: &History,
         cluster: &ClusterHistory,
+        fails_without_faults: bool,
     ) -> Report {
-        let explanation = Explanation::of_service(failure, cluster);
+        let mut explanation = Explanation::of_service(failure, cluster);
+        // Reading aborted input and reusing a sequence number are mistakes, whatever the service is meant to write.
+        let is_established =
+            failure.kind == Kind::AbortedInput || cluster.audit.records.dropped_as_duplicates > 0;
+        let may_be_intended = fails_without_faults && !is_established;
+        if may_be_intended {
+            explanation = explanation.map(Explanation::without_mistake);
+        }
         let mut lines = explanation.as_ref().map_or(Vec::new(), Explanation::lines);
-        lines.extend(output(failure, history));
+        if may_be_intended && failure.kind != Kind::OutOfOrder {
+            lines.push(format!("{FAILS_WITHOUT_FAULTS}; {OTHER_GUARANTEES}"));
+        } else if fails_without_faults {
+            lines.push(FAILS_WITHOUT_FAULTS.to_owned());
+        }
         if failure.kind == Kind::CommandFailed
             && !cluster.faults.is_empty()
             && cluster.incidents.iter().any(is_fatal)
@@ -94,18 +123,19 @@ impl Report {
 /// Returns what a run without a failure has checked.
 fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster: &ClusterHistory) -> String {
     let mut clauses = match outcome {
-        Outcome::NotJudged(Unjudged::KafkaFailed) => {
-            vec![format!("not judged, because Kafka broke a guarantee: {}", service.failures[0].message)]
-        }
+        Outcome::NotJudged(Unjudged::AtLimit(reason)) => vec![format!("not judged: {reason}")],
         Outcome::NotJudged(Unjudged::NoRequest) => vec!["not judged: the command sent no request".to_owned()],
         Outcome::Passed => service.totals(),
         Outcome::Failed(_) => unreachable!("a failure has its own headline"),
     };
-    if !cluster.kafka_failures.is_empty() && outcome != Outcome::NotJudged(Unjudged::KafkaFailed) {
+    if !cluster.kafka_failures.is_empty() {
         clauses.insert(0, "Kafka broke a guarantee".to_owned());
     }
     if history.is_random {
         clauses.push(counted(history.fault_count(), "random fault", "random faults"));
+    }
+    if history.added_settings.iter().any(|(name, _)| name.ends_with("min.insync.replicas")) {
+        clauses.push("min.insync.replicas=2".to_owned());
     }
     if cluster.missed_faults > 0 {
         clauses.push(format!(
@@ -144,6 +174,18 @@ fn output(failure: &ServiceFailure, history: &History) -> Vec<String> {
     lines
 }
 
+/// Returns the last line that an instance has printed, if it has never worked and its output is not shown anyway.
+fn last_words_of_idle_instance(
+    service: &ServiceVerdict,
+    judged: &Judged,
+    history: &History,
+) -> Option<String> {
+    let remark = service.own_line_remarks().find(|remark| remark.kind == RemarkKind::IdleInstance)?;
+    let printed = history.printed.iter().find(|printed| Some(printed.instance) == remark.instance)?;
+    let line = printed.last_lines.last().filter(|_| !judged.outcome.is_failure())?;
+    Some(format!("the output of {} ends with: {}", printed.instance, abbreviated(line, LONGEST_LINE)))
+}
+
 /// Returns a line that says which flaw of Kafka has caused `failure`, as far as a scenario can show it.
 fn flaw(failure: &KafkaFailure, cluster: &ClusterHistory) -> String {
     let name = failure.name();
@@ -152,7 +194,9 @@ fn flaw(failure: &KafkaFailure, cluster: &ClusterHistory) -> String {
     }
     let causes = cluster.recording.as_ref().map_or(Vec::new(), |recording| recording.known_causes(failure));
     if causes.is_empty() {
-        format!("{name}: this is Kafka's failure and not the service's; Trial could not name its cause")
+        format!(
+            "{name}: the cluster has broken this guarantee, and no known flaw of Kafka explains it; it may be a bug in Trial"
+        )
     } else {
         format!("{name}: this is a known flaw of Kafka and not the service's: {}", causes.join(", "))
     }

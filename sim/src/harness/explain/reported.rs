@@ -5,7 +5,7 @@
 
 use super::account::{Account, IN_FLIGHT};
 use super::wording::{Actor, Event};
-use crate::harness::checks::service::named;
+use crate::harness::checks::named;
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::audit::{Defect, RecordFailure};
 use crate::harness::history::traffic::{About, Followed, StoredOffset, Traffic};

@@ -1,6 +1,7 @@
 //! The sentences of an explanation.
 
-use crate::harness::checks::service::named;
+use crate::harness::checks::named;
+use crate::harness::checks::remarks::in_seconds;
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Traffic};
 use kafka::messages::produce::Acks;
@@ -9,7 +10,7 @@ use kafka::time::Time;
 use serde::{Serialize, Serializer};
 use simulator::base::nodes::{CLIENT_PREFIX, INSTANCE_PREFIX};
 use simulator::observers::trace::layout::offset_range;
-use simulator::simulation::incidents::Incident;
+use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
 use std::fmt;
 use std::sync::Arc;
@@ -70,11 +71,11 @@ impl Event {
 
     pub(super) fn of_incident(incident: &Incident, cluster: &ClusterHistory) -> Event {
         let instance = incident.instance.filter(|_| cluster.has_instances());
-        Event {
-            at: incident.at,
-            actor: None,
-            text: Incident { instance, ..incident.clone() }.text("a client", &cluster.era),
+        let mut text = Incident { instance, ..incident.clone() }.text("a client", &cluster.era);
+        if is_forced_expiry(incident) {
+            text += "; Trial ends this timeout early";
         }
+        Event { at: incident.at, actor: None, text }
     }
 
     pub(super) fn of_fault(fault: &FaultSpan) -> Event {
@@ -113,6 +114,11 @@ impl Serialize for Event {
     }
 }
 
+/// Returns whether Trial has ended a session or a transaction before its timeout.
+pub(super) fn is_forced_expiry(incident: &Incident) -> bool {
+    matches!(incident.what, What::Evicted { .. } | What::TimedOut { .. })
+}
+
 fn action(about: &About, traffic: &Traffic) -> String {
     let place = || traffic.followed.place.expect("only a record with a place is read");
     match about {
@@ -148,7 +154,7 @@ fn action(about: &About, traffic: &Traffic) -> String {
 
 /// Returns a virtual time in seconds, as in `12.4 s`.
 pub(super) fn seconds(at: Time) -> String {
-    format!("{}.{} s", at.millis() / 1000, at.millis() / 100 % 10)
+    in_seconds(at.since(Time::ZERO))
 }
 
 /// Returns a stall in words, as the predicate of a sentence.

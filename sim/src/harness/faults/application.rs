@@ -2,39 +2,50 @@
 //! faults of instances. Each is aimed at a request that the real clients have sent before.
 
 use super::steps::{CLIENTS, node, requests, seconds, wait};
-use crate::harness::cluster::Requested;
+use crate::harness::cluster::{Cluster, Replication, Requested};
+use kafka::ids::Topic;
 use kafka::messages::ApiKey;
 use kafka::messages::ApiKey::{
     AddOffsetsToTxn, AddPartitionsToTxn, ConsumerGroupHeartbeat, EndTxn, Fetch, Heartbeat, JoinGroup,
     OffsetCommit, Produce, ShareAcknowledge, ShareFetch, SyncGroup, TxnOffsetCommit,
 };
 use kafka::messages::produce::Acks;
+use kafka::time::Micros;
 use simulator::scenarios::step::{InstanceStep, Messages, Respond, Step, Victim};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
-use std::collections::BTreeSet;
+use simulator::simulation::client_timeouts::ClientTimeouts;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The first version of TxnOffsetCommit that Kafka answers with COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
+const KNOWS_LOADING: i16 = 2;
 
 /// What the real clients have done so far.
 #[derive(Default)]
 pub(crate) struct Usage {
-    apis: BTreeSet<ApiKey>,
+    /// The lowest version of each API that was used.
+    apis: BTreeMap<ApiKey, i16>,
+    /// The topics of Produce requests.
+    written: BTreeSet<Topic>,
     /// Whether a Produce request had `acks=0` or `acks=1`.
     has_weak_acks: bool,
 }
 
 impl Usage {
     pub fn add(&mut self, request: Requested) {
-        self.apis.insert(request.api);
+        let lowest = self.apis.entry(request.api).or_insert(request.version);
+        *lowest = request.version.min(*lowest);
+        self.written.extend(request.written);
         self.has_weak_acks |= request.acks.is_some_and(|acks| acks != Acks::All);
     }
 
     fn has_members(&self) -> bool {
-        self.apis.contains(&JoinGroup) || self.apis.contains(&ConsumerGroupHeartbeat)
+        self.apis.contains_key(&JoinGroup) || self.apis.contains_key(&ConsumerGroupHeartbeat)
     }
 
     /// Returns the API that the clients use in place of `api`: that of the consumer protocol for Heartbeat.
     pub fn counterpart(&self, api: ApiKey) -> ApiKey {
-        if api == Heartbeat && self.apis.contains(&ConsumerGroupHeartbeat) {
+        if api == Heartbeat && self.apis.contains_key(&ConsumerGroupHeartbeat) {
             ConsumerGroupHeartbeat
         } else {
             api
@@ -45,9 +56,75 @@ impl Usage {
     fn expects(&self, api: ApiKey) -> bool {
         match api {
             // By default, a consumer first commits after 5 s.
-            OffsetCommit if self.has_members() && !self.apis.contains(&TxnOffsetCommit) => true,
-            _ => self.apis.contains(&api),
+            OffsetCommit if self.has_members() && !self.apis.contains_key(&TxnOffsetCommit) => true,
+            _ => self.apis.contains_key(&api),
         }
+    }
+}
+
+/// What decides which faults can happen to the clients now.
+pub(super) struct Circumstances<'a> {
+    pub usage: &'a Usage,
+    pub timeouts: ClientTimeouts,
+    /// The replication of each topic that the clients write to.
+    pub written: Vec<(Topic, Replication)>,
+    pub has_authorizer: bool,
+    /// The number of instances that faults may hit.
+    pub instances: u16,
+}
+
+impl<'a> Circumstances<'a> {
+    pub fn of(usage: &'a Usage, cluster: &dyn Cluster, instances: u16) -> Circumstances<'a> {
+        Circumstances {
+            usage,
+            timeouts: cluster.activity().timeouts,
+            written: usage
+                .written
+                .iter()
+                .filter_map(|topic| Some((*topic, cluster.replication(*topic)?)))
+                .collect(),
+            has_authorizer: cluster.has_authorizer(),
+            instances,
+        }
+    }
+
+    /// Returns whether a member may be evicted before its session has timed out.
+    fn may_end_session(&self) -> bool {
+        !self.timeouts.relies_on_sessions()
+    }
+
+    /// Returns whether a transaction may be aborted before it has timed out. Only a restarted service can resume one.
+    fn may_end_transaction(&self) -> bool {
+        let timeouts = &self.timeouts;
+        !if self.instances > 0 {
+            timeouts.relies_on_transactions()
+        } else {
+            timeouts.has_raised_transaction_timeout()
+        }
+    }
+
+    /// Returns the written topics for which a leader can give an error, or `None` if that does not depend on the topic.
+    fn topics_with(&self, error: &str) -> Option<Vec<Topic>> {
+        let allows_it: fn(&Replication) -> bool = match error {
+            "NOT_ENOUGH_REPLICAS" | "NOT_ENOUGH_REPLICAS_AFTER_APPEND" => {
+                |topic| topic.min_insync_replicas > 1
+            }
+            "REQUEST_TIMED_OUT" => |topic| topic.replicas > 1,
+            _ => return None,
+        };
+        Some(self.written.iter().filter(|(_, topic)| allows_it(topic)).map(|(name, _)| *name).collect())
+    }
+
+    /// Returns those of `errors` that this cluster can give for the clients' requests of an API.
+    fn possible(&self, api: ApiKey, errors: &[&'static str]) -> Vec<&'static str> {
+        let is_possible = |error: &&str| match *error {
+            "TOPIC_AUTHORIZATION_FAILED" | "GROUP_AUTHORIZATION_FAILED" => self.has_authorizer,
+            "COORDINATOR_LOAD_IN_PROGRESS" if api == TxnOffsetCommit => {
+                self.usage.apis.get(&api).is_some_and(|version| *version >= KNOWS_LOADING)
+            }
+            _ => self.topics_with(error).is_none_or(|topics| !topics.is_empty()),
+        };
+        errors.iter().copied().filter(is_possible).collect()
     }
 }
 
@@ -78,7 +155,8 @@ enum Kind {
     /// An instance is added, and one is killed in the rebalance that follows.
     KillInRebalance(Moment),
     Stop(Moment),
-    /// A pause that outlasts the instance's sessions and transactions, so that it continues as a zombie.
+    /// A pause in which the instance's sessions and transactions time out, so that it continues as a zombie. Those on
+    /// whose timeouts the service relies do not.
     Pause(Moment),
     Add,
     Evict(Moment),
@@ -105,7 +183,7 @@ const UNEXPECTED: &[&str] = &["UNKNOWN_SERVER_ERROR"];
 
 const TOO_FEW_REPLICAS: &[&str] = &["NOT_ENOUGH_REPLICAS"];
 
-/// Each kind of fault with its weight. Every release from 0.10.2 on can return these errors for these APIs.
+/// Each kind of fault with its weight. [`Circumstances::possible`] says where Kafka can give its errors.
 const WEIGHTS: &[(Kind, u32)] = &[
     (Kind::Kill(After(OffsetCommit)), 10),
     (Kind::Kill(Before(OffsetCommit)), 4),
@@ -164,7 +242,9 @@ const WEIGHTS: &[(Kind, u32)] = &[
 ];
 
 impl Kind {
-    fn is_possible(self, usage: &Usage, has_instances: bool) -> bool {
+    fn is_possible(self, circumstances: &Circumstances<'_>) -> bool {
+        let usage = circumstances.usage;
+        let has_instances = circumstances.instances > 0;
         let occurs = |moment| match moment {
             Before(api) | After(api) => usage.expects(api),
             Now => true,
@@ -173,24 +253,31 @@ impl Kind {
             Kind::Kill(at) | Kind::KillInRebalance(at) | Kind::Stop(at) | Kind::Pause(at) => {
                 has_instances && occurs(at)
             }
-            Kind::Add => has_instances,
-            Kind::Evict(at) => occurs(at) && usage.has_members(),
-            Kind::Fence(at) | Kind::TimeOut(at) => occurs(at) && usage.expects(EndTxn),
+            // Without a group, a further copy would not take over partitions, but repeat all the work.
+            Kind::Add => has_instances && circumstances.timeouts.has_member,
+            Kind::Evict(at) => occurs(at) && usage.has_members() && circumstances.may_end_session(),
+            Kind::Fence(at) | Kind::TimeOut(at) => {
+                occurs(at) && usage.expects(EndTxn) && circumstances.may_end_transaction()
+            }
             // Only a request with `acks=all` depends on the followers.
             Kind::Refuse(Produce, TOO_FEW_REPLICAS) | Kind::FailAfter(Produce, _) if usage.has_weak_acks => {
                 false
             }
-            Kind::Refuse(api, _) | Kind::FailAfter(api, _) => usage.expects(api),
-            Kind::Deny | Kind::DropResponse => usage.expects(Produce),
+            Kind::Refuse(api, errors) | Kind::FailAfter(api, errors) => {
+                usage.expects(api) && !circumstances.possible(api, errors).is_empty()
+            }
+            Kind::Deny => usage.expects(Produce) && circumstances.has_authorizer,
+            Kind::DropResponse => usage.expects(Produce),
         }
     }
 }
 
 /// Returns the steps of a fault, unless the clients have done nothing that one could be aimed at. `name` is a name
-/// for its steps, and `instances` the number of instances.
-pub(super) fn steps(draw: Draw, name: &str, usage: &Usage, instances: u16) -> Option<Vec<Step>> {
+/// for its steps.
+pub(super) fn steps(draw: Draw, name: &str, circumstances: &Circumstances<'_>) -> Option<Vec<Step>> {
+    let instances = circumstances.instances;
     let possible: Vec<_> =
-        WEIGHTS.iter().copied().filter(|(kind, _)| kind.is_possible(usage, instances > 0)).collect();
+        WEIGHTS.iter().copied().filter(|(kind, _)| kind.is_possible(circumstances)).collect();
     if possible.is_empty() {
         return None;
     }
@@ -208,9 +295,16 @@ pub(super) fn steps(draw: Draw, name: &str, usage: &Usage, instances: u16) -> Op
         after: moment.after(),
         name: None,
     };
-    let refuse_some = |api, errors: &[&str]| Respond {
-        count: Some(draw.between(4, 1, 3) as u32),
-        ..refuse_all(api, draw.of(3, errors))
+    let refuse_some = |api, errors| {
+        let error = draw.of(3, &circumstances.possible(api, errors));
+        // An error that only some of the written topics can have is aimed at one of those.
+        let topics =
+            circumstances.topics_with(error).filter(|topics| topics.len() < circumstances.written.len());
+        Respond {
+            count: Some(draw.between(4, 1, 3) as u32),
+            topic: topics.map(|topics| draw.of(5, &topics).to_string()),
+            ..refuse_all(api, error)
+        }
     };
     let add =
         || Step::AddInstance(InstanceStep { span: Some(Span(between(8, 12))), ..InstanceStep::default() });
@@ -220,7 +314,10 @@ pub(super) fn steps(draw: Draw, name: &str, usage: &Usage, instances: u16) -> Op
         Kind::Stop(at) => vec![Step::StopInstance(instance(at)), wait(seconds(2))],
         Kind::Pause(at) => {
             let span = between(5, 8);
-            let pause = InstanceStep { span: Some(Span(span)), expire: true, ..instance(at) };
+            let has_transactions = circumstances.timeouts.transaction > Micros::ZERO;
+            let expire =
+                circumstances.may_end_session() && (!has_transactions || circumstances.may_end_transaction());
+            let pause = InstanceStep { span: Some(Span(span)), expire, ..instance(at) };
             vec![Step::PauseInstance(pause), wait(span)]
         }
         Kind::Add => vec![add(), wait(seconds(2))],
@@ -261,19 +358,98 @@ mod tests {
     use super::*;
     use simulator::search::explore::draw::{Draws, Purpose};
 
-    fn verbs(apis: &[ApiKey], instances: u16) -> BTreeSet<String> {
-        let usage = Usage { apis: apis.iter().copied().collect(), has_weak_acks: false };
-        let draws = Draws::new(1);
-        let faults = (0..500)
-            .filter_map(|number| steps(draws.about(Purpose::Fault, number), "name", &usage, instances));
-        faults.map(|steps| steps[0].verb().to_owned()).collect()
+    fn usage(apis: &[ApiKey]) -> Usage {
+        Usage { apis: apis.iter().map(|api| (*api, 3)).collect(), ..Usage::default() }
     }
+
+    /// Returns the circumstances of a group's members that write to one topic, in a cluster that allows every error.
+    fn of_members(usage: &Usage, instances: u16) -> Circumstances<'_> {
+        Circumstances {
+            usage,
+            timeouts: ClientTimeouts {
+                has_member: true,
+                transaction: seconds(60),
+                ..ClientTimeouts::default()
+            },
+            written: vec![(Topic::new("out"), Replication { replicas: 3, min_insync_replicas: 2 })],
+            has_authorizer: true,
+            instances,
+        }
+    }
+
+    fn faults(circumstances: &Circumstances<'_>) -> Vec<Step> {
+        let draws = Draws::new(1);
+        let all =
+            (0..1500).filter_map(|number| steps(draws.about(Purpose::Fault, number), "name", circumstances));
+        all.map(|mut steps| steps.remove(0)).collect()
+    }
+
+    fn verbs(circumstances: &Circumstances<'_>) -> Vec<&'static str> {
+        Vec::from_iter(BTreeSet::from_iter(faults(circumstances).iter().map(Step::verb)))
+    }
+
+    const TRANSFORM: [ApiKey; 6] = [JoinGroup, Heartbeat, Fetch, Produce, TxnOffsetCommit, EndTxn];
 
     #[test]
     fn a_fault_is_aimed_only_at_what_the_clients_do() {
-        assert!(verbs(&[], 0).is_empty());
-        assert_eq!(Vec::from_iter(verbs(&[Produce], 0)), ["drop", "respond"]);
-        assert_eq!(Vec::from_iter(verbs(&[JoinGroup, Heartbeat, Fetch], 0)), ["evict", "respond"]);
-        assert_eq!(verbs(&[JoinGroup, Fetch, Produce, TxnOffsetCommit, EndTxn], 2).len(), 9);
+        assert!(verbs(&of_members(&usage(&[]), 0)).is_empty());
+        assert_eq!(verbs(&of_members(&usage(&[Produce]), 0)), ["drop", "respond"]);
+        assert_eq!(verbs(&of_members(&usage(&[JoinGroup, Heartbeat, Fetch]), 0)), ["evict", "respond"]);
+        assert_eq!(verbs(&of_members(&usage(&TRANSFORM), 2)).len(), 9);
+    }
+
+    #[test]
+    fn no_timeout_is_shortened_on_which_the_service_relies() {
+        let usage = usage(&TRANSFORM);
+        let usual = of_members(&usage, 2).timeouts;
+        let cases = [
+            (
+                ClientTimeouts { transaction: seconds(900), ..usual },
+                &["fence_producer", "time_out_transaction"][..],
+            ),
+            (
+                ClientTimeouts { has_member: false, ..usual },
+                &["add_instance", "fence_producer", "time_out_transaction"],
+            ),
+            (ClientTimeouts { has_static_member: true, ..usual }, &["evict"]),
+            (ClientTimeouts { session: seconds(300), ..usual }, &["evict"]),
+        ];
+        let expires = |step: &Step| matches!(step, Step::PauseInstance(pause) if pause.expire);
+        assert!(faults(&of_members(&usage, 2)).iter().any(expires));
+        for (timeouts, left_out) in cases {
+            let circumstances = Circumstances { timeouts, ..of_members(&usage, 2) };
+            let mut missing = verbs(&of_members(&usage, 2));
+            missing.retain(|verb| !verbs(&circumstances).contains(verb));
+            assert_eq!(missing, left_out, "{timeouts:?}");
+            assert!(!faults(&circumstances).iter().any(expires), "{timeouts:?}");
+        }
+    }
+
+    #[test]
+    fn an_error_is_injected_only_where_the_cluster_can_give_it() {
+        let errors = |circumstances: &Circumstances<'_>| -> BTreeSet<String> {
+            let refusals = faults(circumstances).into_iter().filter_map(|step| match step {
+                Step::Respond(respond) => Some(format!("{} {}", respond.api, respond.error)),
+                _ => None,
+            });
+            refusals.collect()
+        };
+        let modern = usage(&TRANSFORM);
+        let mut old = usage(&TRANSFORM);
+        old.apis.insert(TxnOffsetCommit, 1);
+        let plain = Circumstances {
+            written: vec![(Topic::new("out"), Replication { replicas: 1, min_insync_replicas: 1 })],
+            has_authorizer: false,
+            ..of_members(&old, 2)
+        };
+        let impossible = [
+            "Produce NOT_ENOUGH_REPLICAS",
+            "Produce NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+            "Produce REQUEST_TIMED_OUT",
+            "Produce TOPIC_AUTHORIZATION_FAILED",
+            "TxnOffsetCommit COORDINATOR_LOAD_IN_PROGRESS",
+            "TxnOffsetCommit GROUP_AUTHORIZATION_FAILED",
+        ];
+        assert_eq!(Vec::from_iter(&errors(&of_members(&modern, 2)) - &errors(&plain)), impossible);
     }
 }

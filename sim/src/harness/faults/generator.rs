@@ -3,7 +3,8 @@
 //! A fault of the cluster depends only on the profile, the seed, its number, and the cluster's nodes and release. It
 //! therefore names no topic and no client. The fault generators of `trial explore` need both.
 
-use super::application::{self, Usage};
+use super::application::{self, Circumstances, Usage};
+use super::chaos::Chaos;
 use super::outages;
 use super::profile::Profile;
 use super::steps::{self, CLIENTS, Direction, link, node, requests, restart};
@@ -85,9 +86,14 @@ const WEIGHTS: &[(Kind, [u32; 8])] = &[
     (Kind::IsolateController, [0, 0, 2, 1, 0, 0, 5, 0]),
 ];
 
+/// How often a fault is drawn until one is allowed, and the distance between the numbers of those draws.
+const MOST_ATTEMPTS: u32 = 200;
+const ATTEMPT_DISTANCE: u32 = 1 << 24;
+
 /// The random faults for one cluster.
 #[derive(Clone)]
 pub(crate) struct Generator {
+    chaos: Chaos,
     draws: Draws,
     kinds: Vec<(Kind, u32)>,
     brokers: Vec<String>,
@@ -97,7 +103,7 @@ pub(crate) struct Generator {
     /// How many of ten faults reach the application's own code.
     for_application: u64,
     /// The number of instances that faults may hit.
-    instances: u16,
+    pub(super) instances: u16,
     /// How long a fault may last that is meant to reach the clients' default timeouts.
     longest_outage: Micros,
 }
@@ -108,12 +114,12 @@ impl Generator {
     /// # Errors
     /// If the profile is about a feature that the cluster lacks.
     pub fn new(
-        profile: Profile,
+        chaos: &Chaos,
         setup: &Setup,
         ready: &ValidScenario,
         clock: Clock,
     ) -> Result<Option<Generator>, Problem> {
-        let (profile, for_application) = match profile {
+        let (profile, for_application) = match chaos.profile {
             Profile::Cluster(profile) => (profile, 0),
             Profile::Application => (ClusterProfile::Everything, 10),
             Profile::Services => (ClusterProfile::Everything, 8),
@@ -123,6 +129,7 @@ impl Generator {
         let service = ServicePlan::of(ready);
         let has_zookeeper = !has_quorum(ready.scenario(), era);
         let mut faults = Generator {
+            chaos: chaos.clone(),
             draws: Draws::new(setup.seed),
             kinds: Vec::new(),
             brokers: ready.names.brokers.iter().map(|broker| broker.name.clone()).collect(),
@@ -180,21 +187,37 @@ impl Generator {
     }
 
     /// Returns the steps of fault `number`, unless the clients have not yet done anything that it could be aimed at.
-    pub(super) fn steps(&self, number: u32, usage: &Usage) -> Option<Vec<Step>> {
-        let draw = self.draws.about(Purpose::Fault, number);
+    /// While the service `is_stalled`, no fault is chosen that could end its stall.
+    pub(super) fn steps(
+        &self,
+        number: u32,
+        circumstances: &Circumstances<'_>,
+        is_stalled: bool,
+    ) -> Option<Vec<Step>> {
         let name = format!("chaos-{}", number + 1);
+        for attempt in 0..MOST_ATTEMPTS {
+            let draw = self.draws.about(Purpose::Fault, number.wrapping_add(attempt * ATTEMPT_DISTANCE));
+            let steps = self.draw_steps(draw, &name, circumstances)?;
+            if self.chaos.allows(&steps) && !(is_stalled && steps.iter().any(may_end_stall)) {
+                return Some(steps);
+            }
+        }
+        None
+    }
+
+    fn draw_steps(&self, draw: Draw, name: &str, circumstances: &Circumstances<'_>) -> Option<Vec<Step>> {
         if let Some(outage) = outages::steps(draw, self.longest_outage, &self.brokers, self.instances) {
             return Some(outage);
         }
         if draw.in_ten(9, self.for_application)
-            && let Some(aimed) = application::steps(draw, &name, usage, self.instances)
+            && let Some(aimed) = application::steps(draw, name, circumstances)
         {
             return Some(aimed);
         }
         if self.for_application == 10 {
             return None;
         }
-        Some(self.of_cluster(draw, &name, usage))
+        Some(self.of_cluster(draw, name, circumstances.usage))
     }
 
     fn of_cluster(&self, draw: Draw, name: &str, usage: &Usage) -> Vec<Step> {
@@ -275,6 +298,13 @@ impl Generator {
     }
 }
 
+/// Returns whether a step may restart a process that hangs, or give its partitions to another. An error may do that
+/// too, because a service may exit after it.
+fn may_end_stall(step: &Step) -> bool {
+    use Step::{Evict, FenceProducer, Respond, TimeOutTransaction};
+    step.is_of_service() || matches!(step, Evict(_) | FenceProducer(_) | TimeOutTransaction(_) | Respond(_))
+}
+
 /// Returns how long a fault lasts. About one fault in five outlasts the default `broker.session.timeout.ms` of 9 s.
 fn duration(kind: Kind, draw: Draw) -> Micros {
     let tenths = match kind {
@@ -289,14 +319,18 @@ fn duration(kind: Kind, draw: Draw) -> Micros {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::cluster::{Requested, Steps};
+    use crate::harness::cluster::{Replication, Requested, Steps};
+    use crate::harness::faults::chaos::KINDS;
+    use kafka::ids::Topic;
     use simulator::scenarios::parse::parse;
     use simulator::scenarios::source::Source;
+    use simulator::simulation::client_timeouts::ClientTimeouts;
+    use std::collections::BTreeSet;
 
-    /// A run executes the generated steps, and its replay reads their text.
-    #[test]
-    fn every_fault_is_read_from_its_text_as_it_was_generated() {
+    /// Returns many faults of all kinds, for clients that use every API.
+    fn faults(without: &[&'static str], is_stalled: bool) -> Vec<Vec<Step>> {
         let generator = Generator {
+            chaos: Chaos { profile: Profile::Services, without: without.iter().copied().collect() },
             draws: Draws::new(1),
             kinds: WEIGHTS.iter().map(|(kind, _)| (*kind, 1)).collect(),
             brokers: vec!["broker-0".to_owned(), "broker-1".to_owned()],
@@ -308,15 +342,41 @@ mod tests {
         };
         let mut usage = Usage::default();
         for api in ApiKey::ALL.iter() {
-            usage.add(Requested { api: *api, acks: None });
+            usage.add(Requested { api: *api, version: 3, acks: None, written: Vec::new() });
         }
-        for number in 0..2000 {
-            let fault = steps::allowing_no_effect(generator.steps(number, &usage).unwrap());
+        let replication = |min_insync_replicas| Replication { replicas: 3, min_insync_replicas };
+        let circumstances = Circumstances {
+            usage: &usage,
+            timeouts: ClientTimeouts { has_member: true, ..ClientTimeouts::default() },
+            written: vec![(Topic::new("a"), replication(1)), (Topic::new("b"), replication(2))],
+            has_authorizer: true,
+            instances: 2,
+        };
+        (0..2000).map(|number| generator.steps(number, &circumstances, is_stalled).unwrap()).collect()
+    }
+
+    /// A run executes the generated steps, and its replay reads their text.
+    #[test]
+    fn every_fault_is_read_from_its_text_as_it_was_generated() {
+        for fault in faults(&[], false).into_iter().map(steps::allowing_no_effect) {
             let text = format!(
                 r#"{{"format": 2, "title": "t", "cluster": {{"brokers": 2}}, "verdicts": {{}}, "steps": {}}}"#,
                 Steps::Built(fault.clone()).text()
             );
             assert_eq!(parse(Source::of("fault", &text)).unwrap().scenario.steps, fault);
         }
+    }
+
+    #[test]
+    fn every_fault_has_a_kind_that_leaves_it_out() {
+        let kinds = |faults: Vec<Vec<Step>>| BTreeSet::from_iter(faults.iter().map(|steps| steps[0].verb()));
+        let all = kinds(faults(&[], false));
+        assert_eq!(all, KINDS[..KINDS.len() - 1].iter().copied().collect());
+        let left = faults(&["add_instance", "power_off"], false).concat();
+        assert!(left.iter().all(|step| !["add_instance", "power_off"].contains(&step.verb())));
+        let in_stall = kinds(faults(&[], true));
+        assert!(
+            in_stall.contains("kill") && !in_stall.contains("kill_instance") && !in_stall.contains("evict")
+        );
     }
 }

@@ -1,8 +1,9 @@
 //! Decides when each random fault of one cluster begins.
 
-use super::application::Usage;
+use super::application::{Circumstances, Usage};
 use super::generator::Generator;
 use super::steps::allowing_no_effect;
+use crate::harness::cluster::Cluster;
 use crate::harness::history::Fault;
 use kafka::time::Time;
 use simulator::scenarios::run::live::TIME_FOR_MESSAGES;
@@ -48,7 +49,13 @@ impl<'a> Injector<'a> {
 
     /// Returns the steps of the next fault if it is due. The previous fault must have ended. The pause before the first
     /// one counts from `allowed_since`.
-    pub fn next_fault(&mut self, now: Time, allowed_since: Time) -> Option<Vec<Step>> {
+    pub fn next_fault(
+        &mut self,
+        cluster: &dyn Cluster,
+        allowed_since: Time,
+        is_stalled: bool,
+    ) -> Option<Vec<Step>> {
+        let now = cluster.now();
         let number = self.first.wrapping_add(self.injected.len() as u32);
         let is_first = self.injected.is_empty();
         let pause = self.pause.get_or_insert_with(|| {
@@ -64,7 +71,9 @@ impl<'a> Injector<'a> {
         if now < pause.ends {
             return None;
         }
-        let Some(steps) = self.generator.steps(number, &self.usage).map(allowing_no_effect) else {
+        let circumstances = Circumstances::of(&self.usage, cluster, self.generator.instances);
+        let Some(steps) = self.generator.steps(number, &circumstances, is_stalled).map(allowing_no_effect)
+        else {
             pause.ends = now + self.generator.pause_before(number);
             return None;
         };

@@ -1,13 +1,16 @@
 //! The faults of a run: their schedule, and the random ones of `--chaos`. A fault is a list of scenario steps.
 
 mod application;
+mod chaos;
 mod generator;
 mod injector;
 mod outages;
 mod profile;
 mod schedule;
+mod settings;
 pub(super) mod steps;
 
+pub(crate) use chaos::Chaos;
 pub(crate) use generator::Generator;
 pub(super) use injector::Injector;
 pub(crate) use profile::Profile;

@@ -1,16 +1,19 @@
 //! The faults that a run gets after the steps of the user's own file.
 
+use super::chaos::Chaos;
 use super::profile::Profile;
-use super::steps;
+use super::{settings, steps};
 use crate::harness::history::Fault;
 use crate::harness::plan::{Plan, Setup, with_service};
 use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
 use simulator::scenarios::file::{Scenario, Verdict};
+use simulator::scenarios::given::Given;
 use simulator::scenarios::parse::Parsed;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::Step;
+use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::words::{Span, Table};
+use std::time::Duration;
 
 /// How long a short feed continues after the last fault. A consumer that commits automatically does so every 5 s, and
 /// a fault may wait for that request.
@@ -19,15 +22,20 @@ const AFTER_LAST_FAULT: Micros = Micros(8_000_000);
 #[derive(Clone, Debug)]
 pub(crate) struct Schedule {
     faults: Faults,
-    /// Whether the sessions and transactions of a fed instance time out as soon as it has ended.
+    /// The seed that chooses further settings of the cluster, if it gets any.
+    settings_of: Option<u64>,
+    /// Whether the sessions and transactions of a fed instance time out as soon as it has ended, unless the service
+    /// relies on their timeouts.
     expires_on_exit: bool,
 }
 
 #[derive(Clone, Debug)]
 enum Faults {
     /// The seed chooses each fault during the run.
-    Random(Profile),
+    Random(Chaos),
     Fixed(Vec<Fault>, Feed),
+    /// The run lacks even the faults of the user's file, and begins this much later than usual.
+    Removed(Duration),
 }
 
 /// How long a run with fixed faults is fed.
@@ -39,26 +47,45 @@ pub(crate) enum Feed {
 }
 
 impl Schedule {
-    pub fn random(profile: Profile, seed: u64) -> Schedule {
-        // With the clients' default timeouts, a group waits for 45 s after a kill, and later faults would find no
-        // traffic. So only every fourth seed waits.
+    pub fn random(chaos: &Chaos, seed: u64) -> Schedule {
         Schedule {
-            faults: Faults::Random(profile),
-            expires_on_exit: profile != Profile::None && seed % 4 != 3,
+            faults: Faults::Random(chaos.clone()),
+            settings_of: (chaos.profile != Profile::None).then_some(seed),
+            // With the clients' default timeouts, a group waits for 45 s after a kill, and later faults would find no
+            // traffic. So only every fourth seed waits.
+            expires_on_exit: chaos.allows_expiry_on_exit() && seed % 4 != 3,
         }
+    }
+
+    /// Returns the schedule of a run that has the feed and no fault at all. In virtual time its date is `later_by`
+    /// later than usual.
+    pub fn without_faults(later_by: Duration) -> Schedule {
+        Schedule { faults: Faults::Removed(later_by), settings_of: None, expires_on_exit: false }
     }
 
     /// Returns this schedule with exactly these faults.
     pub fn fixed(&self, faults: &[Fault], feed: Feed) -> Schedule {
-        Schedule { faults: Faults::Fixed(faults.to_vec(), feed), expires_on_exit: self.expires_on_exit }
+        Schedule { faults: Faults::Fixed(faults.to_vec(), feed), ..self.clone() }
     }
 
-    /// Returns the profile of the faults that are chosen during the run.
-    pub fn profile(&self) -> Profile {
-        match self.faults {
-            Faults::Random(profile) => profile,
-            Faults::Fixed(..) => Profile::None,
+    /// Returns the faults that are chosen during the run.
+    pub fn chaos(&self) -> Chaos {
+        match &self.faults {
+            Faults::Random(chaos) => chaos.clone(),
+            Faults::Fixed(..) | Faults::Removed(_) => Chaos::NONE,
         }
+    }
+
+    pub fn later_by(&self) -> Duration {
+        if let Faults::Removed(later_by) = self.faults { later_by } else { Duration::ZERO }
+    }
+
+    /// Returns the settings that the cluster gets in addition to the user's.
+    ///
+    /// # Errors
+    /// If the scenario is invalid.
+    pub fn added_settings(&self, plan: &Plan) -> Result<Vec<Given>, Problem> {
+        self.settings_of.map_or(Ok(Vec::new()), |seed| settings::of_seed(plan, seed))
     }
 
     /// Returns the cluster of a run. Fixed faults become steps of its scenario, so that a file with that scenario
@@ -68,10 +95,18 @@ impl Schedule {
     /// If the scenario is invalid.
     pub fn setup(&self, plan: &Plan, seed: u64) -> Result<Setup, Problem> {
         let mut service = plan.setup.scenario.scenario.service().expect("a plan has a service").clone();
-        service.expire_on_exit |= self.expires_on_exit && plan.service.is_fed();
-        let setup =
+        if self.expires_on_exit && plan.service.is_fed() && !service.expire_on_exit {
+            service.expire_on_exit = true;
+            service.spare_timeouts = true;
+        }
+        let mut setup =
             Setup { scenario: with_service(&plan.setup.scenario, service), seed, ..plan.setup.clone() };
-        let Faults::Fixed(faults, feed) = &self.faults else { return Ok(setup) };
+        setup.set.extend(self.added_settings(plan)?);
+        let (faults, feed) = match &self.faults {
+            Faults::Random(_) => return Ok(setup),
+            Faults::Removed(_) => return Ok(Setup { scenario: remove_faults(&setup.scenario), ..setup }),
+            Faults::Fixed(faults, feed) => (faults, feed),
+        };
         // Validation adds the settings of `--set` and the service's topics, which a saved file must have.
         let mut scenario = Scenario::clone(setup.validate()?.scenario());
         scenario.cluster.clients.0.retain(|(name, _)| !is_feeder(name));
@@ -92,6 +127,21 @@ impl Schedule {
     }
 }
 
+/// Returns a scenario with the steps that set its cluster up or write records, and with its plain waits.
+fn remove_faults(parsed: &Parsed) -> Parsed {
+    let mut scenario = Scenario::clone(&parsed.scenario);
+    let mut has_started = false;
+    scenario.steps.retain(|step| match step.bare() {
+        Step::Service(_) => {
+            has_started = true;
+            true
+        }
+        Step::RunFor(_) => true,
+        _ => step.kind() == Kind::Application || step.kind() == Kind::Operator && !has_started,
+    });
+    Parsed::of("the scenario without faults", scenario)
+}
+
 /// Appends `faults` to the steps of a scenario, and turns the random faults of its `service` step off.
 fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
     for fault in faults {
@@ -110,7 +160,13 @@ fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
         let Step::Service(service) = step.bare_mut() else { continue };
         service.chaos = Some(Profile::None.name().to_owned());
         if feed == Feed::Short && service.is_fed() {
-            service.span = Some(Span(Micros(waits.0.next_multiple_of(1_000_000)) + AFTER_LAST_FAULT));
+            let needed = Micros(waits.0.next_multiple_of(1_000_000)) + AFTER_LAST_FAULT;
+            let planned = service.span;
+            service.span = Some(Span(needed));
+            // A longer feed than the planned one may exceed the limits of a run.
+            if service.check().is_err() {
+                service.span = planned;
+            }
         }
     }
 }

@@ -66,6 +66,8 @@ pub(crate) struct Records {
     pub untraced: u64,
     pub lost_count: u64,
     pub lost: Vec<LostRecord>,
+    /// The number of lost records that a broker has dropped, because it took their batch for a retry of another one.
+    pub dropped_as_duplicates: u64,
     /// Sent with `acks=0`, and so neither acknowledged nor traced.
     pub sent_without_acks: u64,
     /// The ranges of offsets that a group has committed past without fetching them.
@@ -85,6 +87,9 @@ pub(crate) struct LostRecord {
     pub cause: String,
     /// The setting or fault that allows the loss, such as `acks=1`.
     pub allowed_by: Option<&'static str>,
+    /// Whether the client has caused the loss, by giving the record the sequence number of another one.
+    #[serde(skip)]
+    pub has_reused_sequence: bool,
 }
 
 #[derive(Clone, Debug, Serialize)]

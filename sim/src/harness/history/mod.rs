@@ -1,11 +1,15 @@
 //! What has happened in a run, as plain data. Checks and explanations read nothing else.
 
 pub(crate) mod audit;
+pub(crate) mod baseline;
 mod check;
+pub(crate) mod conduct;
 mod logs;
 mod run;
 pub(crate) mod traffic;
 
 pub(crate) use check::Check;
-pub(crate) use logs::{Entry, Log, Logs, Place};
-pub(crate) use run::{ClusterHistory, Ending, Fault, History, Printed, Recording, ServiceHistory};
+pub(crate) use logs::{Entry, Log, Logs, Place, Positions, Removal, State};
+pub(crate) use run::{
+    ClusterHistory, Ending, Fault, History, Observations, Printed, Recording, ServiceHistory,
+};

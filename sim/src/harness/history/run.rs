@@ -1,18 +1,23 @@
 //! The history of a run, and of each of its clusters.
 
 use super::audit::Audit;
-use super::logs::Logs;
+use super::baseline::Baselines;
+use super::conduct::Conduct;
+use super::logs::{Logs, Positions};
 use super::traffic::{Followed, Traffic};
-use crate::harness::plan::ServicePlan;
+use crate::harness::plan::{ServicePlan, WrittenFaults};
 use crate::host::Caveat;
 use kafka::era::Era;
+use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::observers::checkers::external::Report;
+use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
 use simulator::search::why::failure::Failure;
-use simulator::simulation::incidents::Incident;
+use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A run that has ended by itself.
@@ -21,6 +26,8 @@ pub(crate) struct History {
     pub clusters: Vec<ClusterHistory>,
     /// Whether the schedule of the run had random faults.
     pub is_random: bool,
+    /// The settings that the seed has given the cluster, so that further faults are possible.
+    pub added_settings: Vec<Given>,
     pub printed: Vec<Printed>,
     pub warnings: Vec<String>,
     pub caveats: Vec<Caveat>,
@@ -66,8 +73,10 @@ pub(crate) struct ClusterHistory {
     pub incidents: Vec<Incident>,
     /// The random faults.
     pub faults: Vec<Fault>,
-    /// The number of faults that have waited for a request, and found none.
+    /// The number of faults that have waited for a request or a response, and found none.
     pub missed_faults: u64,
+    /// The number of such faults that have found one.
+    pub applied_faults: u64,
     pub recording: Option<Box<dyn Recording>>,
 }
 
@@ -76,20 +85,46 @@ impl ClusterHistory {
     pub fn has_instances(&self) -> bool {
         self.service.as_ref().is_some_and(|service| !service.plan.is_test())
     }
+
+    /// Returns whether any fault has taken effect.
+    pub fn had_fault(&self) -> bool {
+        let is_written = |service: &ServiceHistory| service.plan.written_faults == WrittenFaults::OfCluster;
+        let is_fault = |incident: &Incident| !matches!(incident.what, What::Started | What::Exited(_));
+        !self.faults.is_empty()
+            || self.applied_faults > 0
+            || self.service.as_ref().is_some_and(is_written)
+            || self.incidents.iter().any(is_fault)
+    }
 }
 
 /// What the command of a `service` step has achieved.
+#[derive(Clone)]
 pub(crate) struct ServiceHistory {
     pub plan: ServicePlan,
-    pub logs: Logs,
+    pub observed: Arc<Observations>,
+    pub positions: Positions,
+    /// The topics of which it is unknown whether they have kept their records, each with the reason.
+    pub unavailable: BTreeMap<Topic, String>,
     /// `None` while the harness still waits for the service.
     pub ending: Option<Ending>,
     /// The groups that have committed an offset, and are in a rebalance.
     pub rebalancing: Vec<Arc<str>>,
 }
 
+/// What is collected about a service while it runs.
+#[derive(Clone, Default)]
+pub(crate) struct Observations {
+    pub logs: Logs,
+    pub baselines: Baselines,
+    pub conduct: Conduct,
+    /// The different ids that were reported as processed, in the order of their first reports.
+    pub reported: Vec<Box<str>>,
+    /// Whether the cluster has ever refused records because of `--memory`.
+    pub was_memory_full: bool,
+}
+
 /// Why the harness waits for the service no longer.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum Ending {
     /// The service has nothing left to do, or the test has exited.
@@ -102,7 +137,19 @@ pub(crate) enum Ending {
     /// The time to catch up is over. `is_progressing` says whether the output or the offsets were still changing.
     OutOfTime {
         is_progressing: bool,
+        /// The time that the service has had, if that is not the `catch_up` of its plan.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        waited_ms: Option<u64>,
     },
+    /// The service has not advanced a partition, such as `orders-0`, for too long, although the cluster could serve it.
+    Stuck {
+        partition: String,
+        /// The first record that is waiting.
+        offset: i64,
+        waited_ms: u64,
+    },
+    /// Trial has reached its limit of memory, or has waited for a slow service as long as it can.
+    AtLimit,
     /// A test in virtual time has not ended. `is_stuck` says whether all its threads wait without a timeout.
     Endless {
         is_stuck: bool,

@@ -1,7 +1,11 @@
 //! The phases of a run: when faults may begin, how the cluster recovers from them, and when the run ends.
 
+mod backlog;
+mod catch_up;
 mod conductor;
+mod limits;
 mod recovery;
 
-pub(super) use conductor::{Action, Busy, Conductor, endless};
+pub(super) use conductor::{Action, Busy, Conductor};
+pub(super) use limits::endless;
 pub(super) use recovery::{Recovered, Recovery, Wait};

@@ -2,9 +2,11 @@
 
 mod service;
 mod setup;
+mod strictness;
 
-pub(crate) use service::{Role, ServicePlan};
-pub(crate) use setup::{Setup, brokers_of, with_service};
+pub(crate) use service::{Role, ServicePlan, WrittenFaults};
+pub(crate) use setup::{Setup, brokers_of, strictness_of, with_service};
+pub(crate) use strictness::{RemarkKind, Strictness};
 
 use crate::gateway::security::Security;
 use crate::host::Clock;

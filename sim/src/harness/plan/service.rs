@@ -1,8 +1,10 @@
 //! The `service` step of a scenario, with its values parsed and its defaults applied.
 
+use super::strictness::Strictness;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 use simulator::observers::checkers::external::RecordId;
+use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::service::Expectation;
 
@@ -13,6 +15,34 @@ pub(crate) enum Role {
     Test,
     /// This many copies run. Faults can hit them, and one that ends is started again.
     Service { instances: u16 },
+}
+
+/// The faults among the steps of a scenario.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum WrittenFaults {
+    None,
+    /// Each fault needs an instance, a client or a message, and has no effect if it finds none.
+    Aimed,
+    /// Some fault hits the cluster itself.
+    OfCluster,
+}
+
+impl WrittenFaults {
+    fn of(steps: &[Step]) -> WrittenFaults {
+        use Step::{Delay, Drop, Evict, FenceProducer, Hold, Release, Respond, Service, TimeOutTransaction};
+        let mut faults = WrittenFaults::None;
+        for step in steps.iter().map(Step::bare) {
+            match step {
+                Service(_) | Release(_) => {}
+                Respond(_) | Hold(_) | Drop(_) | Delay(_) => faults = WrittenFaults::Aimed,
+                Evict(_) | FenceProducer(_) | TimeOutTransaction(_) => faults = WrittenFaults::Aimed,
+                _ if step.is_of_service() => faults = WrittenFaults::Aimed,
+                _ if matches!(step.kind(), Kind::Fault | Kind::Trigger) => return WrittenFaults::OfCluster,
+                _ => {}
+            }
+        }
+        faults
+    }
 }
 
 /// The user's command, its input, and the guarantees for its output.
@@ -27,8 +57,12 @@ pub(crate) struct ServicePlan {
     pub record_id: RecordId,
     /// The time that the service has to connect, and to catch up after the faults.
     pub catch_up: Micros,
+    /// Whether the user has set `catch_up`. Otherwise a service that is slow, but not stuck, gets more time.
+    pub has_deadline: bool,
     /// The time for which the service may show no progress before Trial stops waiting for it.
     pub patience: Micros,
+    pub strictness: Strictness,
+    pub written_faults: WrittenFaults,
 }
 
 impl ServicePlan {
@@ -46,7 +80,10 @@ impl ServicePlan {
             expectations: step.expectations().collect(),
             record_id: step.record_id(),
             catch_up: step.catch_up(),
+            has_deadline: step.catch_up.is_some(),
             patience: step.patience(),
+            strictness: Strictness::read(&step.fail_on.0).expect("a setup has checked `fail_on`"),
+            written_faults: WrittenFaults::of(&ready.scenario().steps),
         };
         assert_eq!(plan.expectations.len(), step.expect.0.len(), "validation has read every expectation");
         Some(plan)
@@ -58,6 +95,11 @@ impl ServicePlan {
 
     pub fn is_fed(&self) -> bool {
         !self.fed.is_empty()
+    }
+
+    /// Returns the expectations that compare the output with that of a run without faults.
+    pub fn needing_baseline(&self) -> impl Iterator<Item = &Expectation> {
+        self.expectations.iter().filter(|expectation| expectation.guarantee.needs_baseline())
     }
 
     /// Returns the topics that the service reads, in the order of their names.

@@ -1,5 +1,6 @@
 //! The description of one cluster for real clients.
 
+use super::strictness::Strictness;
 use crate::gateway::security::Protocol;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -44,8 +45,16 @@ impl Setup {
 
     /// Validates the scenario with the release and the settings of the session.
     pub fn validate(&self) -> Result<ValidScenario, Problem> {
-        validate_served(self.scenario.clone(), Some(&self.era), &self.set)
+        let ready = validate_served(self.scenario.clone(), Some(&self.era), &self.set)?;
+        strictness_of(&ready)?;
+        Ok(ready)
     }
+}
+
+/// Reads `fail_on` of a scenario's `service` step.
+pub(crate) fn strictness_of(ready: &ValidScenario) -> Result<Strictness, Problem> {
+    let words = ready.scenario().service().map_or(&[][..], |service| &service.fail_on.0);
+    Strictness::read(words).map_err(|what| Problem::new(format!("`fail_on` in the `service` step: {what}")))
 }
 
 pub(crate) fn brokers_of(ready: &ValidScenario) -> Vec<BrokerId> {

@@ -126,16 +126,14 @@ impl<'a> Instances<'a> {
     ) -> Vec<ServiceEvent> {
         let id = self.owners[&process];
         let instance = self.all.get_mut(&id).expect("the instance was started");
-        let remark = |text: String| ServiceEvent::Remark {
-            instance: id,
-            text: gateway.security.users.hidden_in(&text).into_owned(),
-        };
+        let users = &gateway.security.users;
+        let remark = |text: String| ServiceEvent::Remark { instance: id, text };
         match event {
             ProcessEvent::Printed(bytes) => {
-                instance.lines.add(&bytes, gateway.host.now()).into_iter().map(remark).collect()
+                instance.lines.add(&bytes, gateway.host.now(), users).into_iter().map(remark).collect()
             }
             ProcessEvent::ThreadLate { thread, by } => {
-                vec![remark(format!("{thread} wakes {} ms late", by.as_millis()))]
+                vec![remark(format!("{} wakes {} ms late", users.hidden_in(&thread), by.as_millis()))]
             }
             ProcessEvent::Stalled(span) => {
                 vec![ServiceEvent::Stalls { instance: id, millis: span.as_millis() as u64 }]
@@ -148,7 +146,7 @@ impl<'a> Instances<'a> {
                     host::Exit::Code(code) => Exit::Code(code),
                     host::Exit::Signal(signal) => Exit::Signal(signal),
                 };
-                let last_lines = instance.lines.finish().into_iter().map(remark);
+                let last_lines = instance.lines.finish(users).into_iter().map(remark);
                 last_lines.chain([ServiceEvent::Exits { instance: id, exit }]).collect()
             }
         }

@@ -6,5 +6,5 @@ mod program;
 mod supervision;
 
 pub(super) use instances::Instances;
-pub(crate) use program::{Output, Program, command_for};
-pub(super) use supervision::{Decision, Supervision};
+pub(super) use program::{Output, Program, command_for};
+pub(super) use supervision::Supervision;

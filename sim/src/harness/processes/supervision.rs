@@ -3,8 +3,8 @@
 //! The decisions depend only on faults, exits and the cluster's time. So a recording needs only the exits, and its
 //! replay makes the same decisions.
 
-use crate::harness::cluster::Order;
-use crate::harness::plan::Role;
+use crate::harness::cluster::{Advanced, Decision, Input, Order, ServiceEvent, Stepped};
+use crate::harness::plan::ServicePlan;
 use crate::host::Signal;
 use kafka::time::{Micros, Time};
 use simulator::simulation::incidents::What;
@@ -13,17 +13,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.
 const GRACE: Micros = Micros(10_000_000);
-
-/// A decision about one instance.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Decision {
-    /// The host must do this.
-    Order(Order),
-    /// The cluster must record this. It has recorded the direct effect of a step by itself.
-    Record(What),
-    /// The instance is not started again.
-    Retire,
-}
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
@@ -62,25 +51,36 @@ pub(crate) struct Supervision {
     /// The instances that are not retired.
     instances: BTreeMap<InstanceId, Instance>,
     decisions: VecDeque<(InstanceId, Decision)>,
-    /// The earliest [`Instance::due`]. It is stored, because the cluster asks for it after each of its events.
+    /// The earliest [`Instance::due`]. It is stored, because it is needed in every turn of a run.
     due: Time,
     faults_end: Time,
+    /// The time up to which the cluster may run.
+    horizon: Time,
 }
 
 impl Supervision {
-    pub fn new(role: Role) -> Supervision {
+    /// Begins to supervise a cluster that has just started.
+    pub fn start(service: Option<&ServicePlan>, cluster: &mut dyn Stepped) -> Supervision {
+        let is_restarted = service.is_some_and(|service| !service.is_test());
+        let mut supervision = Supervision::new(is_restarted.then_some(RESTART_DELAY));
+        supervision.advance(cluster, Time::ZERO);
+        supervision
+    }
+
+    fn new(restart_delay: Option<Micros>) -> Supervision {
         Supervision {
-            restart_delay: (role != Role::Test).then_some(RESTART_DELAY),
+            restart_delay,
             instances: BTreeMap::new(),
             decisions: VecDeque::new(),
             due: Time::NEVER,
             faults_end: Time::ZERO,
+            horizon: Time::ZERO,
         }
     }
 
-    /// Returns when there is another decision, unless a fault or an exit comes first.
-    pub fn due(&self) -> Time {
-        self.due
+    /// Returns the time of the next event or decision.
+    pub fn due(&self, cluster: &dyn Stepped) -> Time {
+        self.due.min(cluster.due())
     }
 
     /// Returns the time by which all faults of instances so far will have ended.
@@ -88,8 +88,39 @@ impl Supervision {
         self.faults_end
     }
 
+    /// Returns whether no instance is down, paused or stopping.
+    pub fn are_all_running(&self) -> bool {
+        self.instances.values().all(|instance| instance.state == State::Running)
+    }
+
+    /// Lets the cluster handle its events up to `until`, and makes the decisions that fall between them.
+    pub fn advance(&mut self, cluster: &mut dyn Stepped, until: Time) {
+        self.horizon = until;
+        loop {
+            let interrupt = if self.decisions.is_empty() { self.due } else { Time::ZERO };
+            match cluster.advance(until, interrupt) {
+                Advanced::Completely => return,
+                Advanced::Changed(id, change) => self.on_change(id, change, cluster.now()),
+                Advanced::Interrupted => {
+                    while let Some((id, decision)) = self.next_decision(cluster.now()) {
+                        cluster.on_decision(id, decision);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Gives the cluster an input, and handles what follows from it at once.
+    pub fn apply(&mut self, cluster: &mut dyn Stepped, input: Input) {
+        if let Input::Service(ServiceEvent::Exits { instance, exit }) = input {
+            self.on_exit(instance, exit, cluster.now());
+        }
+        cluster.apply(input);
+        self.advance(cluster, self.horizon);
+    }
+
     /// Takes the oldest decision that is due.
-    pub fn next_decision(&mut self, now: Time) -> Option<(InstanceId, Decision)> {
+    fn next_decision(&mut self, now: Time) -> Option<(InstanceId, Decision)> {
         if self.due <= now {
             self.on_due(now);
         }
@@ -97,7 +128,7 @@ impl Supervision {
     }
 
     /// Handles what a step has done to an instance.
-    pub fn on_change(&mut self, id: InstanceId, change: Change, now: Time) {
+    fn on_change(&mut self, id: InstanceId, change: Change, now: Time) {
         let Change::Fault(fault) = change else { return self.add(id, Time::NEVER) };
         let lasts = match fault {
             InstanceFault::Kill { down_for } => {
@@ -123,7 +154,7 @@ impl Supervision {
     }
 
     /// Handles the exit of a process that was not killed.
-    pub fn on_exit(&mut self, id: InstanceId, exit: Exit, now: Time) {
+    fn on_exit(&mut self, id: InstanceId, exit: Exit, now: Time) {
         match self.instances.get(&id).map(|instance| instance.state) {
             Some(State::Stopping { down_for, .. }) => {
                 self.record(id, What::Stopped(exit));
@@ -220,7 +251,7 @@ mod tests {
     use super::*;
 
     const ID: InstanceId = InstanceId(1);
-    const SERVICE: Role = Role::Service { instances: 1 };
+    const SERVICE: Option<Micros> = Some(RESTART_DELAY);
 
     /// Returns all orders until nothing is due, each with its second.
     fn orders(mut supervision: Supervision) -> String {
@@ -230,7 +261,7 @@ mod tests {
             match supervision.next_decision(now) {
                 Some((_, Decision::Order(order))) => all.push(format!("{} {order:?}", now.millis() / 1000)),
                 Some(_) => {}
-                None => now = supervision.due(),
+                None => now = supervision.due,
             }
         }
         all.join(", ")
@@ -238,8 +269,8 @@ mod tests {
 
     #[test]
     fn a_service_is_restarted_after_an_exit_and_a_test_is_not() {
-        for (role, expected) in [(SERVICE, "0 Start, 1 Start"), (Role::Test, "0 Start")] {
-            let mut supervision = Supervision::new(role);
+        for (restart_delay, expected) in [(SERVICE, "0 Start, 1 Start"), (None, "0 Start")] {
+            let mut supervision = Supervision::new(restart_delay);
             supervision.on_change(ID, Change::Started, Time::ZERO);
             supervision.on_exit(ID, Exit::Code(1), Time::ZERO);
             assert_eq!(orders(supervision), expected);

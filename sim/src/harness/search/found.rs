@@ -11,11 +11,23 @@ const SCRIPTS: [&str; 11] = ["py", "js", "mjs", "cjs", "ts", "jar", "java", "go"
 /// The most characters of a service's name.
 const LONGEST_NAME: usize = 40;
 
+fn is_script(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| SCRIPTS.iter().any(|known| ending == *known))
+}
+
 /// Returns a name for the service, such as `billing` for `python billing.py`.
 pub fn name_of(command: &[OsString]) -> String {
+    // The program of `sh -c SCRIPT` is in the script.
+    if let [_, option, script, ..] = command
+        && option == "-c"
+        && command[0].to_string_lossy().ends_with("sh")
+    {
+        let words: Vec<OsString> = script.to_string_lossy().split_whitespace().map(OsString::from).collect();
+        if words.iter().any(|word| is_script(Path::new(word))) {
+            return name_of(&words);
+        }
+    }
     let paths = || command.iter().map(Path::new);
-    let is_script =
-        |path: &&Path| path.extension().is_some_and(|ending| SCRIPTS.iter().any(|it| ending == *it));
     let is_class =
         |word: &&str| word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphanumeric);
     let program = paths().next().and_then(Path::file_stem).unwrap_or_default();
@@ -24,7 +36,7 @@ pub fn name_of(command: &[OsString]) -> String {
         .filter(|_| program == "java")
         .filter_map(|word| word.to_str()?.rsplit('.').next())
         .find(is_class);
-    let script = paths().find(is_script).and_then(Path::file_stem);
+    let script = paths().find(|path| is_script(path)).and_then(Path::file_stem);
     let name = class.map_or_else(|| script.unwrap_or(program).to_string_lossy(), Into::into);
     let name: String =
         name.chars().filter(|it| it.is_alphanumeric() || "-_".contains(*it)).take(LONGEST_NAME).collect();
@@ -100,5 +112,6 @@ mod tests {
         for (command, name) in cases {
             assert_eq!(name_of(&command.split(' ').map(OsString::from).collect::<Vec<_>>()), name);
         }
+        assert_eq!(name_of(&["sh", "-c", "cd src && exec python billing.py"].map(OsString::from)), "billing");
     }
 }

@@ -5,6 +5,7 @@ mod repeat;
 mod results;
 mod seeds;
 mod shrink;
+mod without_faults;
 
 pub(crate) use found::name_of;
 pub(crate) use repeat::Repeat;

@@ -151,6 +151,7 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
         }
         Input::Service(ServiceEvent::Exits { instance, exit }) => format!("{instance} exits with {exit}"),
         Input::Service(ServiceEvent::Stalls { instance, .. }) => format!("{instance} stalls"),
+        Input::Service(ServiceEvent::Baseline { .. }) => "the outputs without faults are loaded".to_owned(),
         Input::Service(ServiceEvent::Ends(_)) => "the run ends".to_owned(),
         Input::Service(ServiceEvent::Remark { .. }) | Input::Slipped(_) => {
             unreachable!("remarks are not compared, and virtual time does not fall behind")

@@ -3,6 +3,7 @@
 use super::found::Found;
 use super::repeat::Repeat;
 use super::shrink::Shrunk;
+use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::{Judged, Outcome};
 use crate::harness::explain::Report;
 use crate::harness::history::{Fault, History};
@@ -26,6 +27,8 @@ pub(crate) struct SeedResult {
     pub seed: u64,
     pub outcome: Outcome,
     pub report: Report,
+    /// What the run has not tested, although it may seem to have.
+    pub untested: Vec<Remark>,
     /// The real time of the first run.
     pub took: Duration,
     /// What a second run has shown, if there was one.
@@ -64,6 +67,8 @@ pub(crate) enum Shrinking {
 pub(crate) enum Progress<'a> {
     /// The first seed is about to run.
     Begins(&'a Results),
+    /// The two runs without faults are about to begin.
+    Measures,
     /// A seed has run. Its history is dropped afterwards.
     Seed {
         result: &'a SeedResult,

@@ -4,15 +4,17 @@ use super::found::{self, Found};
 use super::repeat::Repeat;
 use super::results::{Progress, Results, SeedResult, Shrinking};
 use super::shrink::{Shrinker, repeated};
-use crate::harness::checks::service::Kind;
+use super::without_faults::WithoutFaults;
+use crate::harness::checks::failure::Kind;
 use crate::harness::checks::{Failure, Judged, Outcome};
 use crate::harness::explain::{Explanation, Report};
-use crate::harness::faults::{Feed, Profile, Schedule};
-use crate::harness::history::Fault;
+use crate::harness::faults::{Chaos, Feed, Schedule};
+use crate::harness::history::{Fault, History};
 use crate::harness::plan::Plan;
 use crate::harness::run::{Run, run};
 use crate::host::Clock;
 use crate::host::real::processes::allow_more_files;
+use simulator::scenarios::limits::SERVED_FILE_BYTES;
 use simulator::scenarios::problem::Problem;
 use simulator::search::explore::parts::Part;
 use simulator::search::jobs::{self, Jobs};
@@ -32,7 +34,7 @@ pub(crate) struct Seeds {
 
 pub(crate) struct Search<'a> {
     pub plan: Plan,
-    pub profile: Profile,
+    pub chaos: Chaos,
     pub seeds: Seeds,
     /// The number of runs that take place at once.
     pub jobs: usize,
@@ -68,13 +70,19 @@ impl Search<'_> {
         allow_more_files();
         let mut results = Results { seeds: Vec::new(), left: self.seeds.part.share_of(self.seeds.count) };
         listener(Progress::Begins(&results))?;
-        self.run_seeds(&mut results, listener)?;
+        if self.plan.service.needing_baseline().next().is_some() {
+            listener(Progress::Measures)?;
+        }
+        let Some(calm) = WithoutFaults::new(&self.plan, &self.pool(2), &|| self.is_interrupted())? else {
+            return Ok(results);
+        };
+        self.run_seeds(&calm, &mut results, listener)?;
         listener(Progress::SeedsDone(&results))?;
         let mut concluded = Vec::new();
         for result in &mut results.seeds {
             if result.outcome.is_failure() && !concluded.contains(&result.outcome) {
                 concluded.push(result.outcome);
-                result.shrinking = Some(self.shrink(result, listener)?);
+                result.shrinking = Some(self.shrink(result, &calm, listener)?);
                 listener(Progress::Concluded(result))?;
             }
         }
@@ -89,11 +97,16 @@ impl Search<'_> {
         Jobs { count, threads: Some(self.jobs), at_most: None, stop: self.interrupted }
     }
 
-    fn run_seeds(&self, results: &mut Results, listener: Listener<'_>) -> Result<(), Problem> {
+    fn run_seeds(
+        &self,
+        calm: &WithoutFaults,
+        results: &mut Results,
+        listener: Listener<'_>,
+    ) -> Result<(), Problem> {
         let has_enough = AtomicBool::new(false);
         let is_cancelled = || has_enough.load(Ordering::Relaxed) || self.is_interrupted();
         let job = |index: usize| {
-            self.run_seed(self.seeds.first + self.seeds.part.in_whole(index as u64), &is_cancelled)
+            self.run_seed(self.seeds.first + self.seeds.part.in_whole(index as u64), calm, &is_cancelled)
         };
         let pool = self.pool(results.left as usize);
         // Returns whether more seeds are wanted. Seeds arrive in their order, so the output does not depend on `jobs`.
@@ -120,22 +133,35 @@ impl Search<'_> {
     }
 
     /// Returns `None` if the run was cancelled.
-    fn run_seed(&self, seed: u64, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Finished>, Problem> {
-        let schedule = Schedule::random(self.profile, seed);
-        let (first, took) = jobs::timed(|| run(&self.plan, &schedule, seed, is_cancelled));
+    fn run_seed(
+        &self,
+        seed: u64,
+        calm: &WithoutFaults,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Option<Finished>, Problem> {
+        let schedule = Schedule::random(&self.chaos, seed);
+        let (first, took) = jobs::timed(|| run(&self.plan, &schedule, seed, &calm.baselines, is_cancelled));
         let Some(first) = first? else { return Ok(None) };
         let judged = Judged::of(&first.history);
         let outcome = judged.outcome;
         let mut repeat = None;
         if self.plan.clock == Clock::Virtual && (self.twice || outcome.is_failure()) {
-            let second = run(&self.plan, &schedule, seed, is_cancelled)?;
+            let second = run(&self.plan, &schedule, seed, &calm.baselines, is_cancelled)?;
+            // The seed has not passed until its second run has.
+            if second.is_none() && !outcome.is_failure() {
+                return Ok(None);
+            }
             repeat = second.map(|second| Repeat::of(&first, outcome, &second));
         }
-        let report = Report::of(&first.history, &judged);
+        let fails_without_faults = self.fails_without_faults(&first.history, &judged, calm, is_cancelled)?;
+        let report = Report::of(&first.history, &judged, fails_without_faults);
+        let remarks = judged.verdict.service.iter().flat_map(|service| &service.remarks);
+        let untested = remarks.filter(|remark| remark.is_about_untested()).cloned().collect();
         let result = SeedResult {
             seed,
             outcome,
             report,
+            untested,
             took,
             repeat,
             found: None,
@@ -143,6 +169,32 @@ impl Search<'_> {
             shrinking: None,
         };
         Ok(Some(Finished { run: first, judged, result }))
+    }
+
+    /// Returns whether records break a guarantee that compares them with the input, and do so without faults too.
+    fn fails_without_faults(
+        &self,
+        history: &History,
+        judged: &Judged,
+        calm: &WithoutFaults,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<bool, Problem> {
+        let Some(failure) = judged.service_failure().filter(|_| self.plan.service.is_fed()) else {
+            return Ok(false);
+        };
+        let is_plain = failure.finding.as_ref().is_some_and(|finding| finding.without_faults.is_none());
+        if !is_plain || failure.kind == Kind::Behind {
+            return Ok(false);
+        }
+        if !history.clusters[judged.cluster].had_fault() {
+            return Ok(true);
+        }
+        calm.has(failure, &self.plan, is_cancelled)
+    }
+
+    /// Returns the feed for a list of fewer faults. A baseline is about the whole feed.
+    fn feed_for_shrinking(&self) -> Feed {
+        if self.plan.service.needing_baseline().next().is_some() { Feed::AsPlanned } else { Feed::Short }
     }
 
     fn save(&self, run: &Run, result: &SeedResult) -> Result<Found, Problem> {
@@ -158,12 +210,22 @@ impl Search<'_> {
     }
 
     fn scenario_text(&self, seed: u64, faults: &[Fault], feed: Feed) -> Result<String, Problem> {
-        let setup = Schedule::random(self.profile, seed).fixed(faults, feed).setup(&self.plan, seed)?;
-        Ok(setup.scenario.source.text.clone())
+        let setup = Schedule::random(&self.chaos, seed).fixed(faults, feed).setup(&self.plan, seed)?;
+        let text = &setup.scenario.source.text;
+        if text.len() as u64 > SERVED_FILE_BYTES {
+            let problem = format!("the failure of seed {seed} cannot be saved in {SERVED_FILE_BYTES} bytes");
+            return Err(Problem::new(problem).help("use fewer samples, or a shorter `--for`"));
+        }
+        Ok(text.clone())
     }
 
     /// Shrinks a failure, and replaces its scenario file.
-    fn shrink(&self, result: &SeedResult, listener: Listener<'_>) -> Result<Shrinking, Problem> {
+    fn shrink(
+        &self,
+        result: &SeedResult,
+        calm: &WithoutFaults,
+        listener: Listener<'_>,
+    ) -> Result<Shrinking, Problem> {
         let found = result.found.as_ref().expect("a failure was saved");
         let Some(path) = &found.scenario else { return Ok(Shrinking::NotTried) };
         if !self.shrinks || result.faults.is_empty() {
@@ -171,7 +233,7 @@ impl Search<'_> {
         }
         listener(Progress::Shrinks(result))?;
         let mut problem = None;
-        let mut run = |lists: &[Vec<Fault>]| match self.fail_again(result, lists) {
+        let mut run = |lists: &[Vec<Fault>]| match self.fail_again(result, calm, lists) {
             Ok(failures) => failures,
             Err(error) => {
                 problem = Some(error);
@@ -188,16 +250,21 @@ impl Search<'_> {
             return Ok(if self.is_interrupted() { Shrinking::Interrupted } else { Shrinking::NotRepeated });
         };
         let faults = repeated(&shrunk.faults, shrunk.repetitions);
-        found::write(path, &self.scenario_text(result.seed, &faults, Feed::Short)?)?;
+        found::write(path, &self.scenario_text(result.seed, &faults, self.feed_for_shrinking())?)?;
         Ok(Shrinking::Shrunk(shrunk))
     }
 
     /// Returns for each list of faults whether it gives the same failure, or `None` after an interruption.
-    fn fail_again(&self, result: &SeedResult, lists: &[Vec<Fault>]) -> Result<Option<Vec<bool>>, Problem> {
-        let original = Schedule::random(self.profile, result.seed);
+    fn fail_again(
+        &self,
+        result: &SeedResult,
+        calm: &WithoutFaults,
+        lists: &[Vec<Fault>],
+    ) -> Result<Option<Vec<bool>>, Problem> {
+        let original = Schedule::random(&self.chaos, result.seed);
         let job = |index: usize| -> Result<Option<bool>, Problem> {
-            let schedule = original.fixed(&lists[index], Feed::Short);
-            let run = run(&self.plan, &schedule, result.seed, &|| self.is_interrupted())?;
+            let schedule = original.fixed(&lists[index], self.feed_for_shrinking());
+            let run = run(&self.plan, &schedule, result.seed, &calm.baselines, &|| self.is_interrupted())?;
             Ok(run.map(|run| Judged::of(&run.history).outcome == result.outcome))
         };
         let mut all = Vec::new();

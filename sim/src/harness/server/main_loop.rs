@@ -16,10 +16,11 @@ use crate::gateway::security::without_secret_settings;
 use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps};
 use crate::harness::faults::{Injector, steps};
+use crate::harness::history::baseline::Baselines;
 use crate::harness::history::{Ending, Fault};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
 use crate::harness::plan::ServicePlan;
-use crate::harness::processes::Instances;
+use crate::harness::processes::{Instances, Supervision};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time};
@@ -35,6 +36,9 @@ const SKIP_SLICE: Micros = Micros(10_000_000);
 
 /// How long a cluster that ends waits for elections. It is longer than the default session timeout of every release.
 const ELECTION_TIME: Micros = Micros(60_000_000);
+
+/// How often the connections are examined for having been idle too long.
+const IDLE_INTERVAL: Micros = Micros(1_000_000);
 
 /// What the clusters of one run have in common.
 pub(super) struct Shared<'a> {
@@ -58,6 +62,7 @@ pub(super) enum End {
 pub(super) struct Server<'run, 'a> {
     shared: &'run mut Shared<'a>,
     cluster: &'run mut dyn Cluster,
+    supervision: Supervision,
     clients: Clients<'a>,
     /// `None` until the programs first run.
     pace: Option<Pace>,
@@ -71,6 +76,7 @@ pub(super) struct Server<'run, 'a> {
     arrived: VecDeque<Message>,
     /// The inputs that precede all further messages.
     inputs: VecDeque<Input>,
+    next_idle_check: Time,
     /// The time up to which `skip` steps run the cluster ahead.
     skips_to: Time,
     /// The id of the last list of steps.
@@ -85,6 +91,18 @@ pub(super) struct Server<'run, 'a> {
     end: Option<End>,
 }
 
+/// Returns the inputs that tell a cluster what the service writes without faults.
+fn baseline_inputs(baselines: &Baselines) -> VecDeque<Input> {
+    let mut inputs = VecDeque::new();
+    for (expectation, baseline) in baselines {
+        for part in baseline.parts() {
+            inputs
+                .push_back(Input::Service(ServiceEvent::Baseline { expectation: expectation.clone(), part }));
+        }
+    }
+    inputs
+}
+
 impl<'run, 'a> Server<'run, 'a> {
     pub fn new(
         shared: &'run mut Shared<'a>,
@@ -92,15 +110,20 @@ impl<'run, 'a> Server<'run, 'a> {
         injector: Option<Injector<'a>>,
     ) -> Server<'run, 'a> {
         Server {
+            supervision: Supervision::start(shared.service.as_ref(), cluster),
             clients: Clients::new(&shared.gateway.security.users),
             pace: None,
             memory: MemoryLimit::new(shared.options.memory),
             injector,
-            conductor: shared.service.clone().map(Conductor::new),
+            conductor: shared
+                .service
+                .clone()
+                .map(|service| Conductor::new(service, shared.gateway.host.clock())),
             is_announced: false,
             introduced: BTreeSet::new(),
             arrived: VecDeque::new(),
-            inputs: VecDeque::new(),
+            inputs: baseline_inputs(shared.options.baselines),
+            next_idle_check: Time::ZERO,
             skips_to: Time::ZERO,
             last_list: 0,
             fault_list: None,
@@ -141,7 +164,7 @@ impl<'run, 'a> Server<'run, 'a> {
                 self.on_output(output);
             }
             let Some(input) = self.inputs.pop_front() else { return };
-            self.cluster.apply(input);
+            self.supervision.apply(self.cluster, input);
         }
     }
 
@@ -153,14 +176,14 @@ impl<'run, 'a> Server<'run, 'a> {
         if let Some(message) = self.arrived.pop_front() {
             return self.on_message(message);
         }
-        if self.conduct() || self.inject() {
+        if self.conduct() || self.inject() || self.close_idle_connections() {
             return;
         }
         if (self.shared.options.is_cancelled)() {
             return self.stop(Stopped::Interrupted);
         }
         let now = self.cluster.now();
-        let mut due = self.cluster.due();
+        let mut due = self.supervision.due(self.cluster);
         for planned in
             [self.injector.as_ref().map(Injector::due), self.conductor.as_ref().map(Conductor::due)]
         {
@@ -175,7 +198,7 @@ impl<'run, 'a> Server<'run, 'a> {
         if let Some(message) = message {
             self.arrived.push_back(message);
         }
-        self.cluster.advance(reached);
+        self.supervision.advance(self.cluster, reached);
         self.check_memory();
     }
 
@@ -198,7 +221,8 @@ impl<'run, 'a> Server<'run, 'a> {
         if (self.shared.options.is_cancelled)() {
             return self.stop(Stopped::Interrupted);
         }
-        self.cluster.advance(self.skips_to.min(self.cluster.now() + SKIP_SLICE));
+        let until = self.skips_to.min(self.cluster.now() + SKIP_SLICE);
+        self.supervision.advance(self.cluster, until);
     }
 
     /// Returns whether the cluster has fallen behind the host's clock, and gets an input that says so.
@@ -206,7 +230,7 @@ impl<'run, 'a> Server<'run, 'a> {
         let host = &*self.shared.gateway.host;
         let now = self.cluster.now();
         let pace = self.pace.get_or_insert_with(|| Pace::new(host, now));
-        match pace.align(host, now, self.cluster.due()) {
+        match pace.align(host, now, self.supervision.due(self.cluster)) {
             Some(Lag::Slipped(time)) => self.inputs.push_back(Input::Slipped(time)),
             Some(Lag::Date(millis)) => {
                 self.post(Steps::Built(steps::allowing_no_effect(vec![Step::Age(Jump { millis })])));
@@ -225,9 +249,12 @@ impl<'run, 'a> Server<'run, 'a> {
             return true;
         }
         let Some(conductor) = &mut self.conductor else { return false };
-        let busy =
-            Busy { with_fault: self.fault_list.is_some(), with_recovery: self.recovery_list.is_some() };
-        match conductor.next(self.cluster, busy) {
+        let busy = Busy {
+            is_random: self.injector.is_some(),
+            with_fault: self.fault_list.is_some(),
+            with_recovery: self.recovery_list.is_some(),
+        };
+        match conductor.next(self.cluster, &self.supervision, busy) {
             Some(Action::Recover(steps)) => self.recovery_list = Some(self.post(Steps::Built(steps))),
             Some(Action::Warn(warning)) => self.warn(warning),
             Some(Action::End(ending)) => self.end_service(ending),
@@ -242,11 +269,29 @@ impl<'run, 'a> Server<'run, 'a> {
         let now = self.cluster.now();
         let allowed_since =
             self.conductor.as_ref().map_or(Some(now), |conductor| conductor.allows_faults_since(now));
-        let Some(steps) = allowed_since.and_then(|since| injector.next_fault(now, since)) else {
+        let is_stalled = self.conductor.as_ref().is_some_and(Conductor::is_stalled);
+        let Some(steps) =
+            allowed_since.and_then(|since| injector.next_fault(self.cluster, since, is_stalled))
+        else {
             return false;
         };
         self.fault_list = Some(self.post(Steps::Built(steps)));
         true
+    }
+
+    /// Closes the connections that a broker would close. Returns whether there were any. The server does this, and not
+    /// the cluster, so that a recording has it as an input.
+    fn close_idle_connections(&mut self) -> bool {
+        let now = self.cluster.now();
+        if now < self.next_idle_check {
+            return false;
+        }
+        self.next_idle_check = now + IDLE_INTERVAL;
+        let idle = self.cluster.idle_connections();
+        for connection in &idle {
+            self.close(*connection, None);
+        }
+        !idle.is_empty()
     }
 
     /// Brings a cluster that is ending into a state in which its records can be judged.
@@ -287,7 +332,8 @@ impl<'run, 'a> Server<'run, 'a> {
 
     fn advance_while(&mut self, must_wait: fn(&Self) -> bool) {
         while must_wait(self) {
-            self.cluster.advance(self.cluster.due());
+            let due = self.supervision.due(self.cluster);
+            self.supervision.advance(self.cluster, due);
             self.exchange();
         }
     }
@@ -429,6 +475,10 @@ impl<'run, 'a> Server<'run, 'a> {
             Some(Pressure::Full(warning)) => {
                 self.warn(warning);
                 self.inputs.push_back(Input::MemoryFull(true));
+                // Nothing that a service does with a part of its feed can be judged.
+                if self.shared.service.as_ref().is_some_and(ServicePlan::is_fed) {
+                    self.end_service(Ending::AtLimit);
+                }
             }
             Some(Pressure::Relieved) => self.inputs.push_back(Input::MemoryFull(false)),
             Some(Pressure::Exceeded(reason)) => {

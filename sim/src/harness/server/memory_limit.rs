@@ -30,7 +30,7 @@ impl MemoryLimit {
         // The lower threshold keeps the cluster from switching back and forth at the limit.
         let threshold = if self.is_full { self.limit - self.limit / 10 } else { self.limit };
         let used = self.memory.measure(threshold, self.is_exceeded)?;
-        self.is_exceeded = used > self.limit + self.limit / 4 && has_connections();
+        self.is_exceeded = self.is_full && used > self.limit + self.limit / 4 && has_connections();
         if self.is_exceeded {
             return Some(Pressure::Exceeded(format!(
                 "the server uses {} MiB, far above `--memory`",

@@ -3,6 +3,7 @@
 use crate::gateway::Addresses;
 use crate::harness::faults::Generator;
 use crate::harness::history::ClusterHistory;
+use crate::harness::history::baseline::Baselines;
 use crate::harness::processes::Program;
 use std::path::PathBuf;
 use std::process::ExitStatus;
@@ -16,6 +17,8 @@ pub(crate) struct Options<'a> {
     pub record_limit: u64,
     /// The command that the scenario's `service` step starts.
     pub program: Option<&'a Program>,
+    /// What that command writes without faults.
+    pub baselines: &'a Baselines,
     /// The random faults, which begin anew with each cluster.
     pub faults: Option<Generator>,
     /// Returns whether the server must stop.

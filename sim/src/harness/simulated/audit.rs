@@ -10,7 +10,7 @@ use kafka::ids::Offset;
 use simulator::observers::checkers::Violation;
 use simulator::observers::checkers::audit::{AuditedRecord, RecordFate};
 use simulator::observers::checkers::external::{
-    ApplicationAccount, ApplicationLoss, Judgement, RecordList, Skipped,
+    ApplicationAccount, ApplicationLoss, DroppedBatch, Judgement, RecordList, Skipped,
 };
 use simulator::observers::checkers::ledger::Outcome;
 use simulator::observers::trace::layout::few;
@@ -165,6 +165,9 @@ impl Records {
                 }
             }
         }
+        for dropped in checks.dropped_batches() {
+            records.add_dropped(dropped);
+        }
         records.lost.shared_sort_by(|one, other| {
             (&one.topic, one.partition, one.offset).cmp(&(&other.topic, other.partition, other.offset))
         });
@@ -189,7 +192,31 @@ impl Records {
             id: id(index),
             cause: cause.to_owned(),
             allowed_by,
+            has_reused_sequence: false,
         }));
+    }
+
+    fn add_dropped(&mut self, batch: &DroppedBatch) {
+        let count = batch.ids.len() as u64;
+        self.acknowledged += count;
+        self.lost_count += count;
+        self.dropped_as_duplicates += count;
+        let cause = format!(
+            "the broker dropped it as a duplicate of the batch at offset {}, which has the same producer id, epoch and \
+             sequence number {}, but other records",
+            batch.offset, batch.sequence
+        );
+        for id in batch.ids.iter().take(MOST_LISTED - self.lost.len()) {
+            self.lost.push(LostRecord {
+                topic: batch.partition.topic.name().to_owned(),
+                partition: batch.partition.partition,
+                offset: Some(batch.offset.0),
+                id: id.clone(),
+                cause: cause.clone(),
+                allowed_by: None,
+                has_reused_sequence: true,
+            });
+        }
     }
 }
 

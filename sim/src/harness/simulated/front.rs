@@ -2,8 +2,10 @@
 //! outputs.
 
 use super::heartbeats::Heartbeats;
+use super::observer::ServiceObserver;
 use crate::gateway::security::{Login, Protocol};
 use crate::harness::cluster::{Output, Requested};
+use crate::harness::history::conduct::Trouble;
 use crate::harness::plan::Setup;
 use bytes::Bytes;
 use kafka::collections::Collect;
@@ -12,8 +14,10 @@ use kafka::ids::{BrokerId, ConnectionId, NodeId};
 use kafka::messages::sasl_authenticate::{Claim, Progress, SaslAuthenticateRequest};
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::security::ANONYMOUS;
+use kafka::time::{Micros, Time};
 use kafka::wire::{Address, Pending, Translator};
 use simulator::base::facts::EventId;
+use simulator::base::nodes::Status;
 use simulator::engine::kernel::ExternalEvent;
 use simulator::observers::trace::layout::abbreviated;
 use simulator::observers::trace::recorder::Known;
@@ -29,6 +33,8 @@ use std::sync::Arc;
 const MOST_SIMULATED_CONNECTIONS: usize = 30_000;
 /// The most characters of a `client.id` that a warning quotes.
 const LONGEST_CLIENT_ID: usize = 60;
+/// How long a client must have waited for a response before it closes its connection, for that to count as an outage.
+const LONG_WAIT: Micros = Micros(5_000_000);
 
 pub(super) struct Front<'a> {
     observer: Observer<'a>,
@@ -48,6 +54,11 @@ pub(super) struct Front<'a> {
     pub heartbeats: Heartbeats,
     /// Whether each broker accepts connections, as last reported.
     listening: BTreeMap<BrokerId, bool>,
+    pub service: Option<ServiceObserver>,
+    /// The number of responses that have denied a request, or refused a login.
+    pub denials: u64,
+    /// The end of the last `skip` step. Clients stand still until then, so that time does not make a connection idle.
+    skipped_to: Time,
 }
 
 struct Connection {
@@ -55,6 +66,9 @@ struct Connection {
     /// The client's node and the broker's node.
     ends: (NodeId, NodeId),
     client_id: Arc<str>,
+    instance: Option<InstanceId>,
+    /// When the connection has last had a request or a response.
+    used_at: Time,
     is_logged_in: bool,
     /// The user of the last SASL token that names one, or else of the certificate.
     user: Option<Arc<str>>,
@@ -72,7 +86,7 @@ enum Call {
 }
 
 impl<'a> Front<'a> {
-    pub fn new(setup: &Setup, observer: Observer<'a>) -> Front<'a> {
+    pub fn new(setup: &Setup, observer: Observer<'a>, service: Option<ServiceObserver>) -> Front<'a> {
         let mut translator = Translator::new(setup.addresses.clone());
         translator.set_protocol(setup.protocol().name());
         Front {
@@ -87,6 +101,9 @@ impl<'a> Front<'a> {
             connections: BTreeMap::new(),
             heartbeats: Heartbeats::default(),
             listening: setup.addresses.keys().map(|broker| (*broker, true)).collect_map(),
+            service,
+            denials: 0,
+            skipped_to: Time::ZERO,
         }
     }
 
@@ -98,6 +115,23 @@ impl<'a> Front<'a> {
 
     pub fn set_memory_full(&mut self, is_full: bool) {
         self.translator.set_memory_full(is_full);
+    }
+
+    pub fn begin_skip(&mut self, now: Time, until: Time, expire: Vec<NodeId>) {
+        self.skipped_to = self.skipped_to.max(until);
+        self.heartbeats.begin_skip(now, until, expire);
+    }
+
+    /// Returns the real connections that have been unused for their broker's `connections.max.idle.ms`.
+    pub fn idle_connections(&self, world: &World) -> Vec<u64> {
+        let is_idle = |connection: &&Connection| {
+            let broker = connection.ends.1;
+            let limit = world.nodes.broker(broker).and_then(|broker| broker.threads().connections_max_idle);
+            connection.calls.is_empty()
+                && limit.is_some_and(|limit| world.now() >= connection.used_at.max(self.skipped_to) + limit)
+                && world.nodes.slot(broker).status == Status::Up
+        };
+        self.connections.values().filter(is_idle).map(|connection| connection.real).collect()
     }
 
     pub fn on_connecting(&mut self, real: u64, instance: InstanceId) {
@@ -208,7 +242,8 @@ impl<'a> Front<'a> {
         let user = self.certified.remove(&real);
         let simulated = world.connect_external(ends.0, broker, user.clone());
         self.simulated.insert(real, simulated);
-        if let Some(instance) = self.connecting.remove(&real) {
+        let instance = self.connecting.remove(&real);
+        if let Some(instance) = instance {
             world.instances.on_connected(simulated, instance);
         }
         (self.observer)(world, Observed::Opened(simulated));
@@ -217,7 +252,17 @@ impl<'a> Front<'a> {
         let responses = Vec::new();
         self.connections.insert(
             simulated,
-            Connection { real, ends, client_id, is_logged_in: false, user, calls, responses },
+            Connection {
+                real,
+                ends,
+                client_id,
+                instance,
+                used_at: world.now(),
+                is_logged_in: false,
+                user,
+                calls,
+                responses,
+            },
         );
         Ok(simulated)
     }
@@ -233,16 +278,41 @@ impl<'a> Front<'a> {
     ) {
         let connection = self.connections.get_mut(&simulated).expect("both tables have every connection");
         connection.calls.push_back(call);
+        connection.used_at = world.now();
         for (version, request) in requests {
             (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
-            let acks = if let Request::Produce(produce) = &request { Some(produce.acks) } else { None };
-            self.outputs.push_back(Output::Requested(Requested { api: request.api(), acks }));
+            let mut requested = Requested { api: request.api(), version, acks: None, written: Vec::new() };
+            if let Request::Produce(produce) = &request {
+                requested.acks = Some(produce.acks);
+                requested.written.extend(produce.partitions.iter().map(|(partition, _)| partition.topic));
+            }
+            self.outputs.push_back(Output::Requested(requested));
+            if let (Some(service), Some(instance)) = (&mut self.service, connection.instance) {
+                service.on_request(instance, &request);
+            }
             self.heartbeats.on_request(simulated, connection.ends, &request);
             world.send_external(simulated, version, request);
         }
     }
 
-    pub fn close(&mut self, world: &mut World, real: u64) {
+    /// Handles a connection that its client has closed.
+    pub fn on_closed(&mut self, world: &mut World, real: u64) {
+        if let Some(connection) = self.simulated.get(&real).map(|simulated| &self.connections[simulated])
+            && !connection.calls.is_empty()
+            && world.now() >= connection.used_at + LONG_WAIT
+        {
+            self.add_trouble(connection.instance, Trouble::Outage, world);
+        }
+        self.close(world, real);
+    }
+
+    fn add_trouble(&mut self, instance: Option<InstanceId>, trouble: Trouble, world: &World) {
+        if let (Some(service), Some(instance)) = (&mut self.service, instance) {
+            service.on_trouble(instance, trouble, world.now());
+        }
+    }
+
+    fn close(&mut self, world: &mut World, real: u64) {
         self.connecting.remove(&real);
         self.certified.remove(&real);
         if let Some(simulated) = self.simulated.remove(&real) {
@@ -255,7 +325,7 @@ impl<'a> Front<'a> {
     pub fn on_arrival(&mut self, world: &mut World, event: ExternalEvent) {
         let (ExternalEvent::Response(simulated, _) | ExternalEvent::Closed(simulated)) = event;
         self.advertise_to(world.instances.of_connection(simulated));
-        let Some(real) = self.connections.get(&simulated).map(|connection| connection.real) else {
+        let Some(&Connection { real, instance, .. }) = self.connections.get(&simulated) else {
             return self.heartbeats.on_arrival(&event);
         };
         let refusal = match event {
@@ -265,6 +335,7 @@ impl<'a> Front<'a> {
                 Err(refusal) => Some(refusal),
             },
         };
+        self.add_trouble(instance, Trouble::Disconnected, world);
         self.close(world, real);
         self.outputs.push_back(Output::Close { connection: real, refusal });
     }
@@ -281,6 +352,11 @@ impl<'a> Front<'a> {
     ) -> Result<(), String> {
         (self.observer)(world, Observed::Response { connection: simulated, response: &response });
         let connection = self.connections.get_mut(&simulated).expect("the connection is open");
+        connection.used_at = world.now();
+        let mut service = self.service.as_mut().zip(connection.instance);
+        if let Some((service, instance)) = &mut service {
+            service.on_response(*instance, &response, world.now());
+        }
         let last = EventId(world.events() - 1);
         let known = Known { nodes: &world.nodes, ledger: &world.checks.ledger };
         world.recorder.on_client_response(last, &response, known);
@@ -301,8 +377,11 @@ impl<'a> Front<'a> {
                 connection.responses.push(response);
                 let pieces = self.translator.encode(pending, std::mem::take(&mut connection.responses));
                 let pieces = pieces.map_err(|refusal| refusal.to_string())?;
-                for error in self.translator.last_errors() {
-                    world.recorder.on_client_error(last, connection.ends, *error, known);
+                for &(api, error) in self.translator.last_errors() {
+                    world.recorder.on_client_error(last, connection.ends, (api, error), known);
+                    if let Some((service, instance)) = &mut service {
+                        service.on_trouble(*instance, Trouble::Error { api, error }, world.nodes.now);
+                    }
                 }
                 let has_authorizer = world
                     .nodes
@@ -320,6 +399,7 @@ impl<'a> Front<'a> {
             }
         };
         if let Some(what) = mistake {
+            self.denials += 1;
             let warning = format!("{} {what}", client(&connection.client_id));
             self.warn(world, warning);
         }

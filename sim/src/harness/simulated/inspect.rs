@@ -1,15 +1,15 @@
-//! Reads the health of the cluster, and the logs and offsets of a service, from the brokers' memory and disks.
+//! Reads the health of the cluster, and the offsets of a service, from the brokers' memory.
 
-use crate::harness::cluster::{Health, ServerHealth};
-use crate::harness::history::{Entry, Log, Logs};
+use crate::harness::cluster::{Health, Replication, ServerHealth};
+use crate::harness::history::Positions;
 use crate::harness::plan::ServicePlan;
 use kafka::collections::Collect;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
-use simulator::base::nodes::Process;
-use simulator::observers::checkers::external::{RecordId, log_records};
+use simulator::base::nodes::{Process, Status};
 use simulator::scenarios::observe::ClusterView;
 use simulator::simulation::World;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) fn health(world: &World) -> Health {
@@ -94,16 +94,16 @@ pub(super) fn progress(service: &ServicePlan, world: &World) -> i128 {
     offsets.into_iter().map(|offset| i128::from(offset.0)).sum()
 }
 
-pub(super) fn logs(service: &ServicePlan, world: &World) -> Logs {
-    let mut logs = Logs::default();
-    for topic in service.inputs().into_iter().chain(service.outputs()) {
-        logs.topics.entry(topic).or_insert_with(|| read(topic, &service.record_id, world));
-    }
+pub(super) fn positions(service: &ServicePlan, world: &World) -> Positions {
+    let mut positions = Positions::default();
     let shares = world.checks.share_accounts(&world.nodes);
+    let all_groups = committing_groups(world);
     for topic in service.inputs() {
-        let mut groups = committing_groups(world);
+        let mut groups = all_groups.clone();
         groups.retain(|group| group.offsets.keys().any(|partition| partition.topic == topic));
-        logs.has_commits |= !groups.is_empty() || shares.iter().any(|share| share.partition.topic == topic);
+        if !groups.is_empty() || shares.iter().any(|share| share.partition.topic == topic) {
+            positions.committed_topics.insert(topic);
+        }
         for partition in partitions(topic, world) {
             let committed = groups.iter().map(|group| Some(group.offsets.get(&partition)?.committed.offset));
             let shared = shares
@@ -112,30 +112,53 @@ pub(super) fn logs(service: &ServicePlan, world: &World) -> Logs {
                 .map(|share| Some(share.finished_below()));
             // A group without a commit for this partition gives `None`, which is the lowest.
             let lowest = committed.chain(shared).min().unwrap_or(world.instances.fetch_offset(partition));
-            logs.positions.insert(partition, lowest.unwrap_or(Offset::ZERO));
+            positions.offsets.insert(partition, lowest.unwrap_or(Offset::ZERO));
         }
     }
-    logs
+    positions
 }
 
-/// # Errors
-/// Why the topic cannot be read now.
-fn read(topic: Topic, record_id: &RecordId, world: &World) -> Result<Log, String> {
-    let view = ClusterView(world);
-    let mut log = Log::default();
-    for partition in partitions(topic, world) {
-        let (node, leader) =
-            view.leader_replica(partition).ok_or_else(|| format!("{partition} has no leader"))?;
-        let batches = view.batches_on_disk(node, partition);
-        log.has_deleted |= leader.log.start_offset() > Offset::ZERO;
-        log.batches
-            .extend(batches.iter().map(|batch| ((partition, batch.header.base_offset), batch.header.crc)));
-        log.entries.extend(log_records(&batches, leader.high_watermark).map(|(record, state)| Entry {
-            id: record_id.read(&record),
-            place: (partition, record.offset),
-            state,
-            timestamp: record.timestamp.0,
-        }));
+/// Returns the topics of a service with a partition that has no leader. Only the next leader shows what is lost.
+pub(super) fn unavailable_topics(service: &ServicePlan, world: &World) -> BTreeMap<Topic, String> {
+    let mut topics = BTreeMap::new();
+    for partition in
+        service.inputs().into_iter().chain(service.outputs()).flat_map(|topic| partitions(topic, world))
+    {
+        if ClusterView(world).leader_replica(partition).is_none() {
+            topics.entry(partition.topic).or_insert_with(|| format!("{partition} has no leader"));
+        }
     }
-    Ok(log)
+    topics
+}
+
+/// Returns whether every request of a client could succeed now. A broker that is down does not prevent that, once
+/// others have taken over its partitions.
+pub(super) fn is_available(world: &World) -> bool {
+    let nodes = &world.nodes;
+    let network = &world.kernel.network;
+    // A client may wait for any paused broker, because its connection stays open.
+    let has_paused_broker = nodes.broker_nodes().any(|(_, node)| nodes.slot(node).status == Status::Paused);
+    !has_paused_broker
+        && !network.links.any_cut()
+        && !network.rules.is_holding()
+        && !world.has_half_open_request()
+        && nodes.active_controller().is_some()
+        && nodes.control_plane().partitions().iter().all(|partition| accepts_writes(*partition, world))
+}
+
+/// Returns whether a partition has a leader and enough in-sync replicas, and all of those are running.
+fn accepts_writes(partition: TopicPartition, world: &World) -> bool {
+    let Some((_, leader)) = ClusterView(world).leader_replica(partition) else { return false };
+    let is_running = |broker: &BrokerId| {
+        world.nodes.broker_node(*broker).is_some_and(|node| ClusterView(world).runs(node))
+    };
+    leader.isr.len() >= leader.min_insync_replicas && leader.isr.iter().all(is_running)
+}
+
+pub(super) fn replication(topic: Topic, world: &World) -> Option<Replication> {
+    let partition = TopicPartition { topic, partition: 0 };
+    Some(Replication {
+        replicas: ClusterView(world).assigned(partition).len(),
+        min_insync_replicas: world.checks.history.get(partition)?.min_insync_replicas,
+    })
 }

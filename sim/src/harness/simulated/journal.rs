@@ -2,8 +2,9 @@
 
 use super::session::Session;
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{Input, Output};
-use crate::harness::plan::Setup;
+use crate::harness::cluster::{Input, Output, Stepped};
+use crate::harness::plan::{ServicePlan, Setup};
+use crate::harness::processes::Supervision;
 use kafka::time::Time;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::live::Observed;
@@ -63,6 +64,7 @@ impl Journal {
         let observer = RefCell::new(observer);
         let observe = |world: &World, observed: Observed<'_>| observer.borrow_mut()(world, observed);
         let mut session = Session::start(&self.setup, &ready, prepare, &observe)?;
+        let mut supervision = Supervision::start(ServicePlan::of(&ready).as_ref(), &mut session);
         // A journal can have frames for a connection that the cluster has closed, if `trial shrink` has changed it or
         // another version of Trial has recorded it.
         let mut closed = BTreeSet::new();
@@ -77,7 +79,7 @@ impl Journal {
             let next = self.inputs.get(played);
             let due = tap.on_pause(session.world(), played).unwrap_or(next.map_or(self.end, |(at, _)| *at));
             if session.now() < due {
-                session.advance(due);
+                supervision.advance(&mut session, due);
                 continue;
             }
             let Some((_, input)) = next else { return Ok(session.finish()) };
@@ -88,7 +90,7 @@ impl Journal {
                 continue;
             }
             tap.on_input(session.now(), input);
-            session.apply(input.clone());
+            supervision.apply(&mut session, input.clone());
         }
     }
 }

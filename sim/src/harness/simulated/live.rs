@@ -8,13 +8,18 @@ use super::snapshot::Snapshot;
 use super::{audit, inspect, state, story};
 use crate::gateway::control::{Answer, Caller, Query};
 use crate::harness::checks::Verdict;
-use crate::harness::cluster::{Activity, Cluster, Health, Input, Output};
-use crate::harness::history::Logs;
+use crate::harness::cluster::{
+    Activity, Advanced, Cluster, Decision, Health, Input, Output, Replication, Stepped,
+};
+use crate::harness::history::{Observations, Positions, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::host::Clock;
+use kafka::ids::Topic;
 use kafka::time::Time;
+use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::instances::InstanceId;
 
 pub(crate) struct Simulated<'a> {
     session: Session<'a>,
@@ -50,7 +55,7 @@ impl<'a> Simulated<'a> {
     }
 }
 
-impl Cluster for Simulated<'_> {
+impl Stepped for Simulated<'_> {
     fn now(&self) -> Time {
         self.session.now()
     }
@@ -59,9 +64,10 @@ impl Cluster for Simulated<'_> {
         self.session.due()
     }
 
-    fn advance(&mut self, until: Time) {
-        self.session.advance(until);
+    fn advance(&mut self, until: Time, interrupt: Time) -> Advanced {
+        let advanced = self.session.advance(until, interrupt);
         self.beginning.reach(self.session.now());
+        advanced
     }
 
     fn apply(&mut self, input: Input) {
@@ -73,6 +79,12 @@ impl Cluster for Simulated<'_> {
         self.session.apply(input);
     }
 
+    fn on_decision(&mut self, instance: InstanceId, decision: Decision) {
+        self.session.on_decision(instance, decision);
+    }
+}
+
+impl Cluster for Simulated<'_> {
     fn next_output(&mut self) -> Option<Output> {
         let output = self.session.next_output();
         let Some(recorder) = &mut self.recorder else { return output };
@@ -98,6 +110,7 @@ impl Cluster for Simulated<'_> {
     fn activity(&self) -> Activity<'_> {
         let run = &self.session.run;
         let instances = &run.world().instances;
+        let effects = run.world().effects_on_messages();
         Activity {
             file_steps_ended: run.file_steps_ended(),
             feed_ends: run.feed().map(|feed| feed.ends()),
@@ -106,7 +119,9 @@ impl Cluster for Simulated<'_> {
             has_started: !instances.is_empty(),
             has_connected: instances.first_request.is_some(),
             is_starting: instances.unconnected().next().is_some(),
-            faults_end: self.session.supervision.faults_end(),
+            timeouts: run.world().client_timeouts,
+            disturbed_messages: effects.messages + self.session.front.denials,
+            has_waiting_fault: effects.waiting > 0,
         }
     }
 
@@ -118,8 +133,43 @@ impl Cluster for Simulated<'_> {
         inspect::progress(service, self.session.world())
     }
 
-    fn logs(&self, service: &ServicePlan) -> Logs {
-        inspect::logs(service, self.session.world())
+    fn observations(&self) -> &Observations {
+        self.session.observations().expect("the cluster has a service")
+    }
+
+    fn positions(&self, service: &ServicePlan) -> Positions {
+        inspect::positions(service, self.session.world())
+    }
+
+    fn service_history(&self) -> ServiceHistory {
+        self.session.service_history().expect("the cluster has a service")
+    }
+
+    fn has_unreported_records(&self) -> bool {
+        // An account reads all logs, so the cheaper condition comes first.
+        if self.observations().reported.is_empty() {
+            return false;
+        }
+        let account = self.session.run.result().audit.application;
+        account
+            .is_some_and(|account| !account.lost.is_empty() || account.with(FailOn::Pending).next().is_some())
+    }
+
+    fn can_serve(&self) -> bool {
+        let world = self.session.world();
+        !world.awaits_ended_process() && inspect::is_available(world)
+    }
+
+    fn replication(&self, topic: Topic) -> Option<Replication> {
+        inspect::replication(topic, self.session.world())
+    }
+
+    fn has_authorizer(&self) -> bool {
+        self.session.world().nodes.brokers().any(|(_, broker)| broker.security_config().has_authorizer)
+    }
+
+    fn idle_connections(&self) -> Vec<u64> {
+        self.session.front.idle_connections(self.session.world())
     }
 
     fn has_half_open_request(&self) -> bool {

@@ -1,8 +1,7 @@
 //! The state of a session at its end, and the history that follows from it.
 
-use super::{audit, inspect};
-use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
-use crate::harness::plan::ServicePlan;
+use super::audit;
+use crate::harness::history::{ClusterHistory, ServiceHistory};
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::validate::ValidScenario;
@@ -15,28 +14,25 @@ pub(super) const AT_LEAST_ONCE: &str = "at-least-once";
 pub(crate) struct Snapshot {
     pub ready: ValidScenario,
     pub result: RunResult,
-    pub(super) ending: Option<Ending>,
+    pub(super) service: Option<ServiceHistory>,
 }
 
 impl Snapshot {
     /// Returns the history of the session. Only the session's owner can add its random faults and its recording.
     pub fn history(&self) -> ClusterHistory {
         let RunResult { world, era, hash, ended, .. } = &self.result;
+        let effects = world.effects_on_messages();
         ClusterHistory {
             era: era.clone(),
             hash: *hash,
             ended: *ended,
             audit: audit::of(&self.result),
             kafka_failures: Failure::all(&self.result).into_iter().filter(is_of_kafka).collect(),
-            service: ServicePlan::of(&self.ready).map(|plan| ServiceHistory {
-                logs: inspect::logs(&plan, world),
-                plan,
-                ending: self.ending,
-                rebalancing: inspect::rebalancing_groups(world),
-            }),
+            service: self.service.clone(),
             incidents: world.incidents.clone(),
             faults: Vec::new(),
-            missed_faults: world.request_faults.never_applied() as u64,
+            missed_faults: (effects.added - effects.applied) as u64,
+            applied_faults: effects.applied as u64,
             recording: None,
         }
     }

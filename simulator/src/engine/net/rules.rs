@@ -16,6 +16,8 @@ use kafka::time::Micros;
 pub struct MessageRules {
     rules: Vec<Rule>,
     next: u32,
+    /// The totals of the rules that were removed.
+    removed: Effects,
     /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
     /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
     pub(crate) controllers: Vec<NodeId>,
@@ -23,6 +25,30 @@ pub struct MessageRules {
     pub(crate) all_clients: Option<NodeId>,
     /// The further operators of `trial serve`, each with the node that stands for it in a fault's filter.
     pub(crate) aliases: std::collections::BTreeMap<NodeId, NodeId>,
+}
+
+/// What has become of the faults that wait for messages.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
+#[derive(Copy, Clone, Default, PartialEq, Eq, Debug)]
+pub struct Effects {
+    /// The number of faults so far.
+    pub added: usize,
+    /// The number of those that have found a message.
+    pub applied: usize,
+    /// The number of those that have found none, and still can.
+    pub waiting: usize,
+    /// The number of messages that all faults have found.
+    pub messages: u64,
+}
+
+impl Effects {
+    fn count(&mut self, rule: &Rule) {
+        self.added += 1;
+        self.applied += usize::from(rule.taken > 0);
+        self.messages += u64::from(rule.taken);
+    }
 }
 
 #[derive(Clone)]
@@ -63,7 +89,26 @@ impl MessageRules {
 
     /// Removes a rule that holds, delays or drops messages. Does nothing if the rule has already been removed.
     pub fn remove(&mut self, id: MessageRuleId) {
-        self.rules.retain(|rule| rule.id != id);
+        if let Some(index) = self.rules.iter().position(|rule| rule.id == id) {
+            self.removed.count(&self.rules.remove(index));
+        }
+    }
+
+    pub(crate) fn effects(&self) -> Effects {
+        let mut effects = self.removed;
+        for rule in &self.rules {
+            effects.count(rule);
+            effects.waiting += usize::from(rule.taken == 0);
+        }
+        effects
+    }
+
+    /// Returns whether some message is being held.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn is_holding(&self) -> bool {
+        self.rules.iter().any(|rule| rule.fate == MessageFate::Hold && rule.taken > 0)
     }
 
     /// Returns the number of messages that an active injected fault has held, delayed or dropped.

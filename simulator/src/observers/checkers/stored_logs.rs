@@ -17,7 +17,7 @@ use super::{Checks, Context};
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
 use crate::engine::disk::SimDisk;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::time::{Time, Timestamp};
@@ -32,6 +32,20 @@ impl Checks {
     #[inline]
     pub(crate) fn has_stored_logs_to_check(&self) -> bool {
         !self.history.cleanups.tasks.is_empty() || self.clocks.have_changed()
+    }
+
+    /// Returns the number of records that compaction has removed from a partition on any replica.
+    pub(crate) fn count_compacted(&self, partition: TopicPartition) -> usize {
+        self.history.cleanups.get(partition).map_or(0, |cleanup| cleanup.compacted.len())
+    }
+
+    /// Returns the offsets from `first` on whose records compaction has removed on any replica.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn compacted_from(&self, partition: TopicPartition, first: Offset) -> Vec<Offset> {
+        let Some(cleanup) = self.history.cleanups.get(partition) else { return Vec::new() };
+        cleanup.compacted.range((first, 0)..).map(|((offset, _), _)| *offset).collect()
     }
 
     /// Schedules a comparison of the replicas of every partition that has been compacted. The next call of

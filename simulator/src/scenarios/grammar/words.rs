@@ -295,7 +295,7 @@ impl<'de> Deserialize<'de> for Setting {
         impl Visitor<'_> for Scalar {
             type Value = Setting;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the value of a setting: a string, a whole number, true or false")
+                f.write_str("the value of a setting: a string, a number, true or false")
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<Setting, E> {
                 Ok(Setting(text.to_owned()))
@@ -309,6 +309,9 @@ impl<'de> Deserialize<'de> for Setting {
             fn visit_u64<E: Error>(self, value: u64) -> Result<Setting, E> {
                 Ok(Setting(value.to_string()))
             }
+            fn visit_f64<E: Error>(self, value: f64) -> Result<Setting, E> {
+                Ok(Setting(value.to_string()))
+            }
         }
         deserializer.deserialize_any(Scalar)
     }
@@ -320,7 +323,7 @@ impl JsonSchema for Setting {
     }
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "type": ["string", "integer", "boolean"],
+            "type": ["string", "number", "boolean"],
             "description": "The value of a Kafka setting. Numbers and booleans need no quotes."
         })
     }

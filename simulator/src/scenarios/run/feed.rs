@@ -7,6 +7,7 @@ use super::Runner;
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
 use crate::observers::checkers::external::RecordId;
 use crate::scenarios::step::Service;
+use crate::scenarios::verbs::service::fill_in;
 use bytes::Bytes;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Topic, TopicPartition};
@@ -21,6 +22,8 @@ const CHECK_INTERVAL: Micros = Micros(50_000);
 pub struct Feed {
     service: Service,
     record_id: RecordId,
+    /// The values, which are used in turn. There is at least one.
+    templates: Vec<String>,
     /// Each topic, with the beginning of its records' ids.
     topics: Vec<(Topic, String)>,
     began: Time,
@@ -66,6 +69,7 @@ impl Feed {
         Feed {
             service: service.clone(),
             record_id: service.record_id(),
+            templates: service.templates(),
             topics: service.fed().map(|topic| (topic, prefix(topic))).collect(),
             began: nodes.now,
             sent: 0,
@@ -105,18 +109,16 @@ impl Feed {
     }
 
     fn record(&self, prefix: &str) -> ProducerRecord {
-        let (number, values) = (self.sent, &self.service.values.0);
+        let number = self.sent;
         let id = format!("{prefix}-{number}");
-        let template = match values.len() as u64 {
-            0 if self.record_id == RecordId::Value => "{id}",
-            0 => r#"{"id":"{id}"}"#,
-            count => &values[(number % count) as usize],
-        };
-        let value = Some(Bytes::from(template.replace("{id}", &id).replace("{number}", &number.to_string())));
+        let template = &self.templates[(number % self.templates.len() as u64) as usize];
+        let value = Some(Bytes::from(fill_in(template, &id, number)));
         let other_key = || Some(Bytes::from(format!("key-{}", number % KEYS)));
         match &self.record_id {
             RecordId::Key => ProducerRecord { key: Some(id.into()), value, headers: Vec::new() },
-            RecordId::Value => ProducerRecord { key: other_key(), value, headers: Vec::new() },
+            RecordId::Value | RecordId::Field(_) => {
+                ProducerRecord { key: other_key(), value, headers: Vec::new() }
+            }
             RecordId::Header(name) => {
                 ProducerRecord { key: other_key(), value, headers: vec![(name.clone(), Some(id.into()))] }
             }

@@ -2,7 +2,7 @@
 
 use super::{Verb, verb};
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
-use crate::observers::checkers::external::RecordId;
+use crate::observers::checkers::external::{RecordId, field_of};
 use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::cluster::{ClientSpec, TopicSpec};
@@ -16,7 +16,7 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Many, Setting, Span, Table};
-use crate::simulation::instances::MOST_INSTANCES;
+use crate::simulation::instances::{Expiring, MOST_INSTANCES};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use kafka::ids::Topic;
@@ -67,22 +67,26 @@ pub struct Service {
     /// The percentage of the records that are written in transactions that abort. Default: 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub aborted: Option<u8>,
-    /// Where a record has its id: `key`, `value` or `header:NAME`. Default: `key`.
+    /// Where a record has its id: `key`, `value`, `header:NAME` or `json:FIELD`. Default: `key`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub record_id: Option<String>,
     /// The guarantees, each as `IN:OUT:GUARANTEE`. OUT is one or more topics, separated by commas. The guarantees are
-    /// `at-least-once`, `exactly-once` and `in-order`.
+    /// `at-least-once`, `exactly-once`, `in-order`, `same-as-without-faults` and `at-least-as-without-faults`.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub expect: Many<String>,
     /// What else fails the verdict, as in `--fail-on`.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub fail_on: Many<String>,
-    /// The time that the service has to connect, and to catch up after the faults. Default: 2 minutes.
+    /// The time that the service has to connect, to advance a partition, and to catch up after the faults. Default:
+    /// 2 minutes to connect; after that, a service fails only if it is stuck.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub catch_up: Option<Span>,
     /// If true, the sessions and transactions of an instance time out as soon as it has ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub expire_on_exit: bool,
+    /// If true, `expire_on_exit` leaves out the sessions and transactions on whose timeouts the service relies.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub spare_timeouts: bool,
     /// The profile of the random faults that `trial test` injects after the file's steps, or `none`. Default:
     /// `services`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -101,17 +105,32 @@ pub enum Guarantee {
     AtLeastOnce,
     ExactlyOnce,
     InOrder,
+    SameAsWithoutFaults,
+    AtLeastAsWithoutFaults,
 }
 
 impl Guarantee {
-    const ALL: [Guarantee; 3] = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnce, Guarantee::InOrder];
+    const ALL: [Guarantee; 5] = [
+        Guarantee::AtLeastOnce,
+        Guarantee::ExactlyOnce,
+        Guarantee::InOrder,
+        Guarantee::SameAsWithoutFaults,
+        Guarantee::AtLeastAsWithoutFaults,
+    ];
 
     pub fn name(self) -> &'static str {
         match self {
             Guarantee::AtLeastOnce => "at-least-once",
             Guarantee::ExactlyOnce => "exactly-once",
             Guarantee::InOrder => "in-order",
+            Guarantee::SameAsWithoutFaults => "same-as-without-faults",
+            Guarantee::AtLeastAsWithoutFaults => "at-least-as-without-faults",
         }
+    }
+
+    /// Returns whether the output is compared with that of a run without faults, and not with the input.
+    pub fn needs_baseline(self) -> bool {
+        matches!(self, Guarantee::SameAsWithoutFaults | Guarantee::AtLeastAsWithoutFaults)
     }
 }
 
@@ -132,6 +151,11 @@ pub fn topic_named(name: &str) -> Result<Topic, String> {
             Err(format!("`{name}` is not a topic name: expected 1 to 249 letters, digits, `.`, `_` and `-`"))
         }
     }
+}
+
+/// Returns the value of the fed record with this id and number.
+pub(in crate::scenarios) fn fill_in(template: &str, id: &str, number: u64) -> String {
+    template.replace("{id}", id).replace("{number}", &number.to_string())
 }
 
 impl FromStr for Expectation {
@@ -260,6 +284,47 @@ impl Service {
         self.record_id.as_ref().and_then(|text| text.parse().ok()).unwrap_or(RecordId::Key)
     }
 
+    /// Returns the entries of `values`, or else a value that has only the record's id.
+    pub(in crate::scenarios) fn templates(&self) -> Vec<String> {
+        if !self.values.0.is_empty() {
+            return self.values.0.clone();
+        }
+        let path = match self.record_id() {
+            RecordId::Value => return vec!["{id}".to_owned()],
+            RecordId::Field(path) => path,
+            RecordId::Key | RecordId::Header(_) => "id".to_owned(),
+        };
+        let mut value = serde_json::json!("{id}");
+        for name in path.rsplit('.') {
+            value = serde_json::json!({ name: value });
+        }
+        vec![value.to_string()]
+    }
+
+    /// Checks that no two records can get the same id from their values.
+    fn check_ids_in_values(&self) -> Result<(), String> {
+        let record_id = self.record_id();
+        for (number, template) in (1..).zip(&self.values.0) {
+            match &record_id {
+                RecordId::Value if !template.contains("{id}") => {
+                    return Err("the value is the record's id, so it must contain {id}".to_owned());
+                }
+                RecordId::Field(path) => {
+                    let one = field_of(fill_in(template, "record-1", 1).as_bytes(), path);
+                    let other = field_of(fill_in(template, "record-2", 2).as_bytes(), path);
+                    if one == other {
+                        return Err(format!(
+                            "the field `{path}` is the record's id, so value {number} must be a JSON object with \
+                             {{id}} or {{number}} in that field"
+                        ));
+                    }
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
     /// Checks the values of the step.
     ///
     /// # Errors
@@ -311,12 +376,14 @@ impl Service {
         let too_large =
             format!("{} MiB would be written, and the limit is {} MiB", bytes >> 20, MOST_BYTES >> 20);
         ensure("values", bytes <= MOST_BYTES, &too_large)?;
-        let are_unique = self.values.0.iter().all(|value| value.contains("{id}"));
-        ensure(
-            "values",
-            are_unique || self.record_id() != RecordId::Value,
-            "the value is the record's id, so it must contain {id}",
-        )
+        let without_feed = self.expectations().find(|one| one.guarantee.needs_baseline() && !self.is_fed());
+        if let Some(expectation) = without_feed {
+            let name = expectation.guarantee.name();
+            return Err(("expect", format!("`{name}` repeats the feed, but no topic is fed")));
+        }
+        let is_spared = !self.spare_timeouts || self.expire_on_exit;
+        ensure("spare_timeouts", is_spared, "it has no effect without `expire_on_exit`")?;
+        self.check_ids_in_values().map_err(|what| ("values", what))
     }
 
     /// Returns whether the faults and the feed can begin: every instance has connected, and every fed partition is
@@ -375,7 +442,11 @@ impl Verb<Box<Service>> for verb::Service {
     }
 
     fn act(service: &Box<Service>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
-        run.world.instances.expire_on_exit = service.expire_on_exit;
+        run.world.instances.expires_on_exit = match (service.expire_on_exit, service.spare_timeouts) {
+            (false, _) => Expiring::Nothing,
+            (true, true) => Expiring::Dispensable,
+            (true, false) => Expiring::All,
+        };
         run.world.start_instances(service.instances.unwrap_or(1));
         let (own, service) = (Service::clone(service), Service::clone(service));
         // The server ends a run whose service never connects, and a test may connect as late as it likes.

@@ -11,8 +11,10 @@ use super::session::Session;
 use super::{Snapshot, state};
 use crate::gateway::security::{Checked, Gate, Users};
 use crate::harness::checks::Verdict;
+use crate::harness::cluster::Stepped;
 use crate::harness::cluster::{Input, ListError, Output, Steps};
 use crate::harness::plan::Setup;
+use crate::harness::processes::Supervision;
 use crate::library::seeds;
 use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, RELEASES};
@@ -296,13 +298,14 @@ impl Fuzzer<'_> {
     fn run(&mut self, setup: &Setup) -> Snapshot {
         let ready = setup.validate().unwrap();
         let mut session = Session::start(setup, &ready, &|_| (), &|_, _| ()).unwrap();
+        let mut supervision = Supervision::start(None, &mut session);
         loop {
             while let Some(output) = session.next_output() {
                 self.output(output);
             }
             match self.next(session.now()) {
-                Next::RunTo(time) => session.advance(time),
-                Next::Input(input) => session.apply(input),
+                Next::RunTo(time) => supervision.advance(&mut session, time),
+                Next::Input(input) => supervision.apply(&mut session, input),
                 Next::Inspect => {
                     assert!(state::of(session.world()).is_object());
                     verdict(&session.snapshot());

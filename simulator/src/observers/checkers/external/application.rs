@@ -209,7 +209,7 @@ impl Checks {
         let application = &mut self.external.application;
         if application.record_id.is_none() {
             return Err(
-                "records have no ids: start the server with --record-id key, value or header:NAME".to_owned()
+                "records have no ids: start the server with --record-id key, value, header:NAME or json:FIELD".to_owned()
             );
         }
         let report = Report::parse(json)?;

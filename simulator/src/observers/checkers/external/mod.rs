@@ -17,6 +17,7 @@ mod processing;
 mod reads;
 mod record_id;
 mod reports;
+mod reused_sequences;
 mod skipped;
 mod whereabouts;
 mod writes;
@@ -24,6 +25,8 @@ mod writes;
 pub use application::ApplicationAccount;
 pub use log_records::{RecordState, log_records};
 pub use record_id::RecordId;
+pub(crate) use record_id::field_of;
+pub use reused_sequences::DroppedBatch;
 #[cfg(feature = "cli")]
 pub use {
     application::{ApplicationLoss, Origin, RecordList},
@@ -34,6 +37,7 @@ pub use {
     whereabouts::Place,
 };
 
+use super::memory::committed_log::CommittedLog;
 use super::memory::transactions::{End, TransactionKey};
 use super::{Checks, Context, Finding};
 use crate::base::facts::EventId;
@@ -41,6 +45,8 @@ use crate::base::nodes::Nodes;
 use kafka::command::OperatorError;
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, CallId, ConnectionId, NodeId, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::log::partition_log::BatchInfo;
 use kafka::messages::end_txn::EndTxnRequest;
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::list_offsets::OffsetQuery;
@@ -65,6 +71,7 @@ pub(super) struct External {
     fetches: skipped::Fetches,
     application: application::Application,
     failed_transactions: failed_transactions::FailedTransactions,
+    dropped: Arc<Vec<DroppedBatch>>,
     counts: Counts,
     /// The checkers next discard their data about deleted records when `requests` reaches this value.
     forget_at: u64,
@@ -113,6 +120,9 @@ pub(crate) struct Exchange<'a> {
     pub event: EventId,
     pub nodes: &'a Nodes,
 }
+
+/// Reads a batch of a partition from a replica that has it.
+pub(crate) type ReadBatch<'a> = &'a dyn Fn(&CommittedLog, &BatchInfo) -> Option<RecordBatch>;
 
 /// A request whose response has not reached the client yet.
 #[derive(Clone, Debug)]
@@ -229,10 +239,15 @@ impl Checks {
     }
 
     /// Observes a response when it reaches an external client.
-    pub(crate) fn on_external_response(&mut self, exchange: Exchange<'_>, response: &Response) {
+    pub(crate) fn on_external_response(
+        &mut self,
+        exchange: Exchange<'_>,
+        response: &Response,
+        read_batch: ReadBatch<'_>,
+    ) {
         let Some(call) = self.external.calls.remove(&(exchange.connection, exchange.call)) else { return };
         let Call { broker, number, asks } = call;
-        let mut answer = Answer { exchange, broker, number, findings: Vec::new() };
+        let mut answer = Answer { exchange, broker, number, read_batch, findings: Vec::new() };
         match (asks, response) {
             (Asks::Produce(produce), _) => self.on_produce_response(&mut answer, produce, response),
             (Asks::Fetch(isolation), Response::Fetch(fetch)) => {
@@ -305,6 +320,14 @@ impl Checks {
     pub fn external_counts(&self) -> Counts {
         self.external.counts
     }
+
+    /// Returns the batches that brokers have mistaken for retries, oldest first.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn dropped_batches(&self) -> &[DroppedBatch] {
+        &self.external.dropped
+    }
 }
 
 impl External {
@@ -352,6 +375,7 @@ struct Answer<'a> {
     broker: BrokerId,
     /// The position of the answered request among all requests of external clients, counted from 1.
     number: u64,
+    read_batch: ReadBatch<'a>,
     findings: Vec<Finding>,
 }
 

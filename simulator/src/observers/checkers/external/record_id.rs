@@ -2,6 +2,8 @@
 
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::Record;
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 use std::str::FromStr;
 use std::sync::Arc;
@@ -15,6 +17,8 @@ pub enum RecordId {
     Value,
     /// The value of the record's last header with this name.
     Header(String),
+    /// A string or a number in a value that is a JSON object. Dots separate the names of nested fields.
+    Field(String),
 }
 
 /// The ids of consecutive records. A record that lacks the key, value or header has no id.
@@ -27,6 +31,7 @@ impl RecordId {
             RecordId::Key => record.key.as_ref(),
             RecordId::Value => record.value.as_ref(),
             RecordId::Header(name) => record.headers.iter().rfind(|(header, _)| header == name)?.1.as_ref(),
+            RecordId::Field(path) => return field_of(record.value.as_ref()?, path),
         }?;
         Some(std::str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes).into(), Box::from))
     }
@@ -36,6 +41,20 @@ impl RecordId {
         let records = batches.iter().flat_map(|batch| batch.records().map_while(Result::ok));
         records.map(|record| self.read(&record)).collect()
     }
+}
+
+/// Returns the string or the number at `path` in a JSON text. A number is returned as it is written.
+pub(crate) fn field_of(json: &[u8], path: &str) -> Option<Box<str>> {
+    let mut value: &RawValue = serde_json::from_slice(json).ok()?;
+    for name in path.split('.') {
+        let fields: BTreeMap<String, &RawValue> = serde_json::from_str(value.get()).ok()?;
+        value = fields.get(name)?;
+    }
+    let text = value.get();
+    if text.starts_with(|first: char| first == '-' || first.is_ascii_digit()) {
+        return Some(text.into());
+    }
+    serde_json::from_str(text).ok()
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
@@ -48,11 +67,16 @@ impl FromStr for RecordId {
     type Err = String;
 
     fn from_str(text: &str) -> Result<RecordId, String> {
-        match (text, text.strip_prefix("header:")) {
+        match (text, text.split_once(':')) {
             ("key", _) => Ok(RecordId::Key),
             ("value", _) => Ok(RecordId::Value),
-            (_, Some(name)) if !name.is_empty() => Ok(RecordId::Header(name.to_owned())),
-            _ => Err(format!("{text:?} is not a part of a record; expected key, value or header:NAME")),
+            (_, Some(("header", name))) if !name.is_empty() => Ok(RecordId::Header(name.to_owned())),
+            (_, Some(("json", path))) if !path.split('.').any(str::is_empty) => {
+                Ok(RecordId::Field(path.to_owned()))
+            }
+            _ => Err(format!(
+                "{text:?} is not a part of a record; expected key, value, header:NAME or json:FIELD"
+            )),
         }
     }
 }
@@ -63,6 +87,7 @@ impl fmt::Display for RecordId {
             RecordId::Key => f.write_str("key"),
             RecordId::Value => f.write_str("value"),
             RecordId::Header(name) => write!(f, "header:{name}"),
+            RecordId::Field(path) => write!(f, "json:{path}"),
         }
     }
 }
@@ -87,5 +112,21 @@ mod tests {
             assert_eq!((part.to_string().as_str(), part.read_all(&batch)[0].as_deref()), (text, wanted));
         }
         assert!("header:".parse::<RecordId>().is_err_and(|error| error.contains("header:NAME")));
+    }
+
+    #[test]
+    fn a_field_is_a_string_or_a_number_as_written() {
+        let json = br#"{"id": "a\u0062", "order": {"number": 123456789012345678901, "items": []}}"#;
+        for (path, wanted) in [
+            ("id", Some("ab")),
+            ("order.number", Some("123456789012345678901")),
+            ("order.items", None),
+            ("id.more", None),
+            ("missing", None),
+        ] {
+            assert_eq!(field_of(json, path).as_deref(), wanted, "{path}");
+        }
+        assert_eq!(field_of(b"id", "id"), None);
+        assert!("json:order.".parse::<RecordId>().is_err());
     }
 }

@@ -1,7 +1,7 @@
 //! The Produce requests of external clients: finds each acknowledged batch in the broker's log, stores it in the
 //! ledger, and checks the acknowledgement.
 
-use super::{Answer, Exchange, unambiguous};
+use super::{Answer, DroppedBatch, Exchange, unambiguous};
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::ledger::Acknowledged;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, holding};
@@ -180,6 +180,21 @@ impl Checks {
         }
     }
 
+    /// Returns the records of `part` that are lost because the broker has acknowledged `stored` in their place.
+    fn dropped_as_duplicate(
+        &self,
+        answer: &Answer<'_>,
+        part: &Part,
+        stored: &BatchInfo,
+    ) -> Option<DroppedBatch> {
+        if !part.is_idempotent() || stored.crc == part.header.crc {
+            return None;
+        }
+        let stored = (answer.read_batch)(self.history.get(part.partition)?, stored)?;
+        let record_id = self.external.application.record_id.as_ref();
+        DroppedBatch::find(part.partition, part.set.entries().first()?, &stored, record_id)
+    }
+
     /// Handles the acknowledgement of the records of one partition. The log has them in one batch, or in one batch per
     /// record if its message format is older than v2.
     fn on_ack(
@@ -220,6 +235,13 @@ impl Checks {
             {
                 self.external.counts.forgotten += count;
                 self.external.application.keep_deleted(None, ids);
+                continue;
+            }
+            if let Some(dropped) = batch.and_then(|batch| self.dropped_as_duplicate(answer, part, &batch)) {
+                // The client may repeat the request.
+                if !self.external.dropped.contains(&dropped) {
+                    Arc::make_mut(&mut self.external.dropped).push(dropped);
+                }
                 continue;
             }
             let is_known = batch.is_some_and(|batch| {

@@ -97,7 +97,9 @@ impl Wire {
     }
 
     fn answer(&mut self, call: u64, response: Response) {
-        self.checks.on_external_response(Wire::exchange(&self.nodes, call), &response);
+        self.checks.on_external_response(Wire::exchange(&self.nodes, call), &response, &|_, wanted| {
+            self.log.iter().find(|batch| batch.header.base_offset == wanted.base_offset).cloned()
+        });
     }
 
     fn call(&mut self, request: Request, response: Response) {

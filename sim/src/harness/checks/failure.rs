@@ -1,0 +1,210 @@
+//! The ways in which a service can fail, each with its sentence.
+
+use super::baseline::named;
+use super::finding::{Breach, Finding};
+use super::flow::Flow;
+use crate::harness::history::{Ending, ServiceHistory};
+use crate::harness::plan::RemarkKind;
+use kafka::ids::Offset;
+use kafka::time::Micros;
+use serde::Serialize;
+use simulator::observers::trace::layout::counted;
+use simulator::scenarios::words::Span;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::InstanceId;
+
+/// The most ids of one list in the JSON form.
+const MOST_LISTED: usize = 1000;
+
+/// A way in which a service fails, from the most to the least specific.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Kind {
+    NeverConnected,
+    AbortedInput,
+    Lost,
+    /// An output is not the one that the service writes without faults.
+    Differs,
+    Duplicated,
+    OutOfOrder,
+    KeepsCrashing,
+    Behind,
+    CommandFailed,
+    /// The run says nothing about an expectation, or has reached a limit of Trial.
+    NotJudged,
+    /// `--fail-on` names this remark.
+    #[serde(untagged)]
+    Remarked(RemarkKind),
+}
+
+/// One way in which the service has failed.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct ServiceFailure {
+    pub kind: Kind,
+    pub message: String,
+    /// The entry of `expect` that is violated.
+    pub expectation: Option<String>,
+    /// The first ids of the records concerned, and their number.
+    ids: Vec<Box<str>>,
+    count: u64,
+    /// The first of these records.
+    #[serde(skip)]
+    pub finding: Option<Finding>,
+    /// Whether no record at all has reached the output, which suggests a wrong topic or id.
+    #[serde(skip)]
+    pub has_no_output: bool,
+    /// The instance whose output may show the cause.
+    #[serde(skip)]
+    pub instance: Option<InstanceId>,
+}
+
+/// Returns the beginning of the sentence about a service that has not caught up in time.
+pub(super) fn stays_behind(service: &ServiceHistory) -> String {
+    let waited = match service.ending {
+        Some(Ending::OutOfTime { waited_ms: Some(millis), .. }) => Micros(millis * 1000),
+        _ => service.plan.catch_up,
+    };
+    format!("the service stays behind: {} after the faults have stopped", Span(waited))
+}
+
+impl ServiceFailure {
+    pub(super) fn new(kind: Kind, message: String, instance: Option<InstanceId>) -> ServiceFailure {
+        ServiceFailure {
+            kind,
+            message,
+            expectation: None,
+            ids: Vec::new(),
+            count: 0,
+            finding: None,
+            has_no_output: false,
+            instance,
+        }
+    }
+
+    /// Returns the failure for findings of one kind.
+    pub(super) fn of_findings(
+        kind: Kind,
+        flow: &Flow,
+        findings: &[&Finding],
+        service: &ServiceHistory,
+    ) -> Option<ServiceFailure> {
+        let first = *findings.first()?;
+        let count = findings.len() as u64;
+        let mut message = match kind {
+            Kind::Behind => format!("{}, {}", stays_behind(service), not_yet(first, flow)),
+            _ => sentence(first, flow),
+        };
+        if count > 1 {
+            message += &format!(" (and {})", counted(count - 1, "more record", "more records"));
+        }
+        Some(ServiceFailure {
+            expectation: Some(flow.expectation.to_string()),
+            ids: findings.iter().take(MOST_LISTED).map(|finding| finding.id.clone()).collect(),
+            count,
+            finding: Some(first.clone()),
+            has_no_output: flow.arrived == 0,
+            ..ServiceFailure::new(kind, message, None)
+        })
+    }
+
+    /// Returns the failure of a service that has stopped advancing a partition, if the run has ended for that reason.
+    pub(super) fn of_stall(service: &ServiceHistory, flows: &[Flow]) -> Option<ServiceFailure> {
+        let Some(Ending::Stuck { partition, offset, waited_ms }) = &service.ending else { return None };
+        let stall = format!(
+            "the service stays behind: it has not advanced {partition} for {}, although the cluster could serve it",
+            Span(Micros(waited_ms * 1000))
+        );
+        let is_waiting = |finding: &&Finding| {
+            let is_there = |(of, at): (_, Offset)| *partition == format!("{of}") && at.0 >= *offset;
+            finding.breach.is_passed().is_some() && finding.input.is_some_and(is_there)
+        };
+        for flow in flows {
+            let waiting: Vec<&Finding> = flow.findings.iter().filter(is_waiting).collect();
+            if let Some(failure) = ServiceFailure::of_findings(Kind::Behind, flow, &waiting, service) {
+                let message = format!("{stall}; {}", not_yet(waiting[0], flow));
+                return Some(ServiceFailure { message, ..failure });
+            }
+        }
+        Some(ServiceFailure::new(Kind::Behind, stall, None))
+    }
+
+    /// Returns the failure that the command's processes show, whatever their output is.
+    pub(super) fn of_processes(history: &ServiceHistory, incidents: &[Incident]) -> Option<ServiceFailure> {
+        let service = &history.plan;
+        let mut exits = incidents.iter().rev().filter_map(|incident| match incident.what {
+            What::Exited(exit) => Some((incident.instance?, exit)),
+            _ => None,
+        });
+        let (kind, message, instance) = match *history.ending.as_ref()? {
+            Ending::NeverConnected => match exits.next() {
+                Some((instance, exit)) => {
+                    let message = format!("the service never connected: it keeps exiting, last with {exit}");
+                    (Kind::NeverConnected, message, instance)
+                }
+                None => {
+                    let time = Span(service.catch_up);
+                    let message = format!("the service never connected: it sent no request in {time}");
+                    (Kind::NeverConnected, message, InstanceId(1))
+                }
+            },
+            Ending::KeptCrashing { instance, crashes } => {
+                let (_, exit) = exits.find(|(other, exit)| *other == instance && !exit.is_success())?;
+                let message = format!(
+                    "the service keeps crashing: {instance} exited {crashes} times by itself, last with {exit}"
+                );
+                (Kind::KeepsCrashing, message, instance)
+            }
+            Ending::Endless { is_stuck } => {
+                let why = if is_stuck {
+                    "all its threads wait without a timeout"
+                } else {
+                    "it is still running after more than a day of virtual time"
+                };
+                (Kind::CommandFailed, format!("the command does not end: {why}"), InstanceId(1))
+            }
+            Ending::Done if service.is_test() => match exits.next()? {
+                (instance, exit) if !exit.is_success() => {
+                    (Kind::CommandFailed, format!("the command failed with {exit}"), instance)
+                }
+                _ => return None,
+            },
+            Ending::Done | Ending::OutOfTime { .. } | Ending::Stuck { .. } | Ending::AtLimit => return None,
+        };
+        Some(ServiceFailure::new(kind, message, Some(instance)))
+    }
+}
+
+/// Says what is wrong with a record that the service has finished.
+pub(super) fn sentence(finding: &Finding, flow: &Flow) -> String {
+    let id = named(&finding.id);
+    let outputs = flow.outputs();
+    match (&finding.breach, finding.without_faults) {
+        (Breach::Missing { .. }, Some(count @ 2..)) => {
+            format!("{id} lacks some of the {count} outputs that it has in {outputs} without faults")
+        }
+        (Breach::Missing { .. }, _) => format!("{id} never reached {outputs}"),
+        (Breach::Duplicated(copies), None) => format!("{id} reached {outputs} {} times", copies.len()),
+        (Breach::Duplicated(copies), Some(count)) => format!(
+            "{id} has the same output {times} times in {topic}, and {usually} without faults",
+            times = copies.len(),
+            topic = copies[0].0.topic,
+            usually = counted(count as u64, "time", "times")
+        ),
+        (Breach::Aborted, _) => format!("{id} reached {outputs}, although its transaction was aborted"),
+        (Breach::Overtaken { by, output, .. }, _) => {
+            let (input, _) = finding.input.expect("only an input has an order");
+            format!("{later} reached {output} before {id}, but follows it in {input}", later = named(by))
+        }
+        (Breach::Differs(how) | Breach::EndsDifferently { how, .. }, _) => format!("{id} {how}"),
+    }
+}
+
+/// Says what a record is still waiting for.
+fn not_yet(finding: &Finding, flow: &Flow) -> String {
+    match (&finding.breach, finding.without_faults) {
+        (Breach::Missing { .. }, None | Some(1)) => {
+            format!("{} has not reached {}", named(&finding.id), flow.outputs())
+        }
+        _ => sentence(finding, flow),
+    }
+}

@@ -1,0 +1,88 @@
+//! The input and the output records of one expectation, by their ids.
+
+use crate::harness::history::{Entry, Log, Logs, Positions, Removal, State};
+use kafka::ids::TopicPartition;
+use simulator::scenarios::verbs::service::Expectation;
+use std::collections::BTreeMap;
+
+pub(super) struct Records<'a> {
+    pub input: &'a Log,
+    pub output_logs: Vec<&'a Log>,
+    /// The entries with each id, in any state.
+    pub inputs: BTreeMap<&'a str, Vec<&'a Entry>>,
+    pub outputs: BTreeMap<&'a str, Vec<&'a Entry>>,
+}
+
+fn by_id<'a>(entries: impl Iterator<Item = &'a Entry>) -> BTreeMap<&'a str, Vec<&'a Entry>> {
+    let mut all: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
+    for entry in entries {
+        if let Some(id) = &entry.id {
+            all.entry(id).or_default().push(entry);
+        }
+    }
+    all
+}
+
+pub(super) fn committed<'a>(entries: &[&'a Entry]) -> Vec<&'a Entry> {
+    entries.iter().copied().filter(|entry| entry.is_committed()).collect()
+}
+
+/// Returns whether consumers have yet to move past an input record.
+pub(super) fn is_waiting(entry: &Entry, positions: &Positions) -> bool {
+    matches!(entry.state, State::Committed | State::Open)
+        && entry.removed_early.is_none()
+        && !positions.have_passed(entry.place)
+}
+
+/// Returns a partition of an input whose consumers are not known to have moved past its last record.
+pub(super) fn unfinished(input: &Log, positions: &Positions) -> Option<TopicPartition> {
+    input.entries.iter().find(|entry| is_waiting(entry, positions)).map(|entry| entry.place.0)
+}
+
+impl<'a> Records<'a> {
+    pub fn of(expectation: &Expectation, logs: &'a Logs) -> Records<'a> {
+        let input = &logs[&expectation.input];
+        let output_logs: Vec<&Log> = expectation.outputs.iter().map(|topic| &logs[topic]).collect();
+        Records {
+            inputs: by_id(input.entries.iter()),
+            outputs: by_id(output_logs.iter().flat_map(|log| &log.entries)),
+            input,
+            output_logs,
+        }
+    }
+
+    /// Returns the entries of the outputs that have an id, in any state.
+    pub fn outputs_of(&self, id: &str) -> &[&'a Entry] {
+        self.outputs.get(id).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns one entry for each id of the input, in the order of the log: the first committed one, if there is any.
+    pub fn first_inputs(&self) -> impl Iterator<Item = (&'a str, &'a Entry)> {
+        self.input.entries.iter().filter_map(|entry| {
+            let id = entry.id.as_deref()?;
+            let own = &self.inputs[id];
+            let first = own.iter().find(|one| one.is_committed()).unwrap_or(&own[0]);
+            std::ptr::eq(*first, entry).then_some((id, entry))
+        })
+    }
+
+    /// Returns the number of different ids that are committed in the input.
+    pub fn count_inputs(&self) -> u64 {
+        self.first_inputs().filter(|(_, entry)| entry.is_committed()).count() as u64
+    }
+
+    /// Returns whether compaction has replaced every input with this id before the service was finished with it. The
+    /// service then owes no output.
+    pub fn is_superseded(&self, id: &str) -> bool {
+        committed(&self.inputs[id]).iter().all(|entry| entry.removed_early == Some(Removal::Compaction))
+    }
+
+    /// Returns whether no further output for an id of the input is to be expected.
+    pub fn is_passed(&self, id: &str, positions: &Positions) -> bool {
+        !self.inputs[id].iter().any(|entry| is_waiting(entry, positions)) && !self.has_open_output(id)
+    }
+
+    pub fn has_open_output(&self, id: &str) -> bool {
+        self.outputs_of(id).iter().any(|entry| entry.state == State::Open)
+    }
+}

@@ -1,0 +1,314 @@
+//! What a run shows about a service besides its guarantees. A remark fails the run only with `--fail-on`.
+
+use super::baseline::named;
+use super::finding::Breach;
+use super::flow::Flow;
+use crate::harness::history::conduct::{Conduct, Series, Trouble};
+use crate::harness::history::{ClusterHistory, ServiceHistory};
+use crate::harness::plan::{RemarkKind, WrittenFaults};
+use kafka::time::{Micros, Time};
+use serde::Serialize;
+use simulator::observers::trace::layout::{counted, few};
+use simulator::scenarios::verbs::service::Guarantee;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::{Exit, InstanceId};
+use std::collections::BTreeSet;
+
+/// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default
+/// `delivery.timeout.ms`.
+const EXIT_WINDOW: Micros = Micros(120_000_000);
+
+/// How long before an exit a retriable error must have happened, to be named.
+const RETRY_WINDOW: Micros = Micros(10_000_000);
+
+/// The least number of equal errors that are a storm, and their least rate per second. A client that waits for the
+/// default `retry.backoff.ms` retries ten times a second for each broker.
+const STORM_ERRORS: u64 = 200;
+const STORM_RATE: u64 = 100;
+
+/// How long a member must have received records, for the lack of a commit to be reported. It is above the default
+/// `commit.interval.ms` of Kafka Streams.
+const COMMIT_TIME: Micros = Micros(35_000_000);
+
+/// The errors after which a member only has to join its group again.
+const REJOIN: [&str; 5] = [
+    "REBALANCE_IN_PROGRESS",
+    "ILLEGAL_GENERATION",
+    "UNKNOWN_MEMBER_ID",
+    "STALE_MEMBER_EPOCH",
+    "FENCED_MEMBER_EPOCH",
+];
+
+/// The errors that are part of every start of a client.
+const ROUTINE: [&str; 2] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Remark {
+    pub kind: RemarkKind,
+    pub message: String,
+    /// Whether `--fail-on` makes the remark a failure.
+    pub fails: bool,
+    /// The instance whose output may show the cause.
+    #[serde(skip)]
+    pub instance: Option<InstanceId>,
+}
+
+/// Returns a duration as in `12.4 s`.
+pub(crate) fn in_seconds(span: Micros) -> String {
+    format!("{}.{} s", span.millis() / 1000, span.millis() / 100 % 10)
+}
+
+struct Remarks<'a> {
+    service: &'a ServiceHistory,
+    cluster: &'a ClusterHistory,
+    all: Vec<Remark>,
+}
+
+/// Returns the remarks about a service, in the order of their kinds.
+pub(super) fn all(service: &ServiceHistory, cluster: &ClusterHistory, flows: &[Flow]) -> Vec<Remark> {
+    let mut remarks = Remarks { service, cluster, all: Vec::new() };
+    for flow in flows {
+        remarks.of_flow(flow);
+    }
+    remarks.of_delay(flows);
+    if !service.plan.is_test() {
+        remarks.of_exits();
+        remarks.of_sigterm();
+    }
+    remarks.of_storms();
+    // Only a run that is over shows what has never happened.
+    if service.ending.is_some() {
+        if service.plan.is_fed() {
+            remarks.of_work();
+        }
+        remarks.of_untested();
+    }
+    remarks.all.sort_by_key(|remark| remark.kind);
+    // Two expectations about the same topics make the same remark.
+    remarks.all.dedup_by(|one, other| one.message == other.message);
+    remarks.all
+}
+
+impl Remarks<'_> {
+    fn add(&mut self, kind: RemarkKind, instance: Option<InstanceId>, message: String) {
+        let fails = self.service.plan.strictness.remarks.contains(&kind);
+        self.all.push(Remark { kind, message, fails, instance });
+    }
+
+    fn of_flow(&mut self, flow: &Flow) {
+        let outputs = flow.outputs();
+        let guarantee = flow.expectation.guarantee;
+        let mut missing =
+            flow.findings.iter().filter(|one| one.breach == Breach::Missing { is_passed: true });
+        if let (Guarantee::InOrder, Some(first)) = (guarantee, missing.next()) {
+            let message = format!(
+                "{count} of {records} records never reached {outputs}, such as {id}",
+                count = 1 + missing.count(),
+                records = flow.records,
+                id = named(&first.id)
+            );
+            self.add(RemarkKind::Missing, None, message);
+        }
+        if flow.unfed > 0 {
+            let ids: Vec<String> =
+                flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
+            let message = format!(
+                "{outputs} has {records} with ids that {input} never had, such as {ids}",
+                records = counted(flow.unfed, "record", "records"),
+                input = flow.expectation.input,
+                ids = few(&ids, ", ")
+            );
+            self.add(RemarkKind::Unfed, None, message);
+        }
+        let allows_repeats = !matches!(guarantee, Guarantee::ExactlyOnce | Guarantee::SameAsWithoutFaults);
+        if allows_repeats && !flow.repeated.is_empty() {
+            let records = counted(flow.repeated.len() as u64, "record", "records");
+            self.add(RemarkKind::Duplicated, None, format!("{records} duplicated in {outputs}"));
+        }
+        if let Some(key) = flow.split_keys.first() {
+            let message = format!(
+                "{keys} in several partitions of {outputs}, between which there is no order, such as {key}",
+                keys = counted(flow.split_keys.len() as u64, "key is", "keys are"),
+                key = named(&String::from_utf8_lossy(key))
+            );
+            self.add(RemarkKind::SplitKey, None, message);
+        }
+    }
+
+    fn of_delay(&mut self, flows: &[Flow]) {
+        let Some((delay, id)) = flows.iter().filter_map(|flow| flow.longest_delay.as_ref()).max() else {
+            return;
+        };
+        let strictness = &self.service.plan.strictness;
+        self.all.push(Remark {
+            kind: RemarkKind::Delay,
+            message: format!("longest delay {} ({})", in_seconds(*delay), named(id)),
+            fails: strictness.remarks.contains(&RemarkKind::Delay) && *delay > strictness.longest_delay,
+            instance: None,
+        });
+    }
+
+    fn of_exits(&mut self) {
+        let mut unprovoked = Vec::new();
+        let mut after_retriable = Vec::new();
+        let mut errors = BTreeSet::new();
+        for (index, incident) in self.cluster.incidents.iter().enumerate() {
+            let (What::Exited(exit), Some(instance)) = (&incident.what, incident.instance) else { continue };
+            let earlier = &self.cluster.incidents[..index];
+            match provocation(instance, incident.at, earlier, &self.service.observed.conduct) {
+                Provocation::Serious if self.cluster.had_fault() => {}
+                Provocation::Retriable(names) if self.cluster.had_fault() => {
+                    errors.extend(names);
+                    after_retriable.push((instance, *exit, incident.at));
+                }
+                _ => unprovoked.push((instance, *exit, incident.at)),
+            }
+        }
+        self.add_exits(&unprovoked, "without a fault");
+        self.add_exits(
+            &after_retriable,
+            &format!("after only retriable errors ({})", few(&Vec::from_iter(errors), ", ")),
+        );
+    }
+
+    fn add_exits(&mut self, exits: &[(InstanceId, Exit, Time)], circumstance: &str) {
+        let Some((instance, exit, at)) = exits.first() else { return };
+        let message = format!(
+            "{count} {circumstance}; the first: {instance} with {exit} at {time}",
+            count = counted(exits.len() as u64, "exit", "exits"),
+            time = in_seconds(at.since(Time::ZERO))
+        );
+        self.add(RemarkKind::Exit, Some(*instance), message);
+    }
+
+    fn of_sigterm(&mut self) {
+        let mut kills =
+            self.cluster.incidents.iter().filter(|incident| incident.what == What::KilledAfterGrace);
+        let Some(instance) = kills.next().and_then(|first| first.instance) else { return };
+        let mut message = format!("{instance} was killed, because it had not exited 10 s after SIGTERM");
+        let more = kills.count() as u64;
+        if more > 0 {
+            message += &format!(" (and {})", counted(more, "more such kill", "more such kills"));
+        }
+        self.add(RemarkKind::IgnoredSigterm, Some(instance), message);
+    }
+
+    fn of_storms(&mut self) {
+        let is_storm = |series: &&Series| {
+            let seconds = series.ended.since(series.began).millis().div_ceil(1000);
+            series.count >= STORM_ERRORS.max(STORM_RATE * seconds)
+        };
+        let storms = self.service.observed.conduct.troubles.iter().filter(is_storm);
+        let Some(worst) = storms.max_by_key(|series| series.count) else { return };
+        let what = match worst.trouble {
+            Trouble::Error { api, error } => format!("got {} for {api}", error.name(&self.cluster.era)),
+            Trouble::Disconnected | Trouble::Outage => "lost a connection".to_owned(),
+        };
+        let message = format!(
+            "a storm of retries: {instance} {what} {count} times in {time}",
+            instance = worst.instance,
+            count = worst.count,
+            time = in_seconds(worst.ended.since(worst.began))
+        );
+        self.add(RemarkKind::RetryStorm, Some(worst.instance), message);
+    }
+
+    fn of_work(&mut self) {
+        let work = &self.service.observed.conduct.work;
+        let has_commits = work.values().any(|one| one.has_committed);
+        let instances: BTreeSet<InstanceId> =
+            self.cluster.incidents.iter().filter_map(|incident| incident.instance).collect();
+        for instance in instances {
+            let own = work.get(&instance);
+            let Some((first, last)) = own.and_then(|own| own.received) else {
+                if !own.is_some_and(|own| own.has_produced) {
+                    self.add_idle(instance);
+                }
+                continue;
+            };
+            // While others commit, a member that has lived only briefly may not have come to its first commit.
+            let had_time = !has_commits || last >= first + COMMIT_TIME;
+            if own.is_some_and(|own| own.is_member && !own.has_committed) && had_time {
+                let message =
+                    format!("{instance} is in a group and receives records, but never commits an offset");
+                self.add(RemarkKind::NoCommit, Some(instance), message);
+            }
+        }
+    }
+
+    /// Reports an instance that has neither received nor written a record.
+    fn add_idle(&mut self, instance: InstanceId) {
+        let own = || self.cluster.incidents.iter().filter(|incident| incident.instance == Some(instance));
+        let exits = own().filter(|incident| matches!(incident.what, What::Exited(_))).count() as u64;
+        let is_added = own().next().is_some_and(|first| first.what == What::Added);
+        let why = match self.service.observed.conduct.work.get(&instance) {
+            _ if exits > 0 => format!("it exited {} by itself", counted(exits, "time", "times")),
+            None => "it sent no request".to_owned(),
+            // An added instance that has joined has caused its rebalance, even if no partition was left for it.
+            Some(work) if is_added && work.is_member => return,
+            Some(_) => "it received no record".to_owned(),
+        };
+        self.add(RemarkKind::IdleInstance, Some(instance), format!("{instance} never worked: {why}"));
+    }
+
+    fn of_untested(&mut self) {
+        let plan = &self.service.plan;
+        if plan.written_faults == WrittenFaults::Aimed && !self.cluster.had_fault() {
+            self.add(RemarkKind::NoFault, None, "none of the file's faults took effect".to_owned());
+        }
+        let is_judged = self.cluster.audit.application.as_ref().is_some_and(|account| account.has_reports);
+        if plan.is_fed() && plan.expectations.is_empty() && !is_judged {
+            let message = "the service's output, because there is no --expect".to_owned();
+            self.add(RemarkKind::NoExpectation, None, message);
+        }
+    }
+}
+
+/// What has happened to a process before its exit.
+enum Provocation {
+    Nothing,
+    /// Only these errors, which a client should survive.
+    Retriable(BTreeSet<&'static str>),
+    /// An error, a pause or an outage after which an exit is a correct reaction.
+    Serious,
+}
+
+/// `earlier` has the incidents before the exit of `instance` at the time `at`.
+fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &Conduct) -> Provocation {
+    let mut since = at - EXIT_WINDOW;
+    for incident in earlier.iter().rev().filter(|incident| incident.instance == Some(instance)) {
+        match incident.what {
+            _ if incident.at < since => break,
+            What::Started | What::Added => since = incident.at,
+            What::Resumed | What::Evicted { .. } | What::Fenced { .. } | What::TimedOut { .. } => {
+                return Provocation::Serious;
+            }
+            _ => {}
+        }
+    }
+    let mut retriable = BTreeSet::new();
+    let is_own =
+        |series: &&Series| series.instance == instance && series.began <= at && series.ended >= since;
+    for series in conduct.troubles.iter().filter(is_own) {
+        let name = match series.trouble {
+            Trouble::Outage => return Provocation::Serious,
+            Trouble::Disconnected => "a closed connection",
+            Trouble::Error { api, error } => {
+                let name = error.newest_name();
+                if ROUTINE.contains(&name) {
+                    continue;
+                }
+                // In a transaction, these errors mean that it must be aborted.
+                let needs_rejoin = REJOIN.contains(&name) && api != "TxnOffsetCommit";
+                if !error.is_retriable() && !needs_rejoin {
+                    return Provocation::Serious;
+                }
+                name
+            }
+        };
+        if series.ended + RETRY_WINDOW >= at {
+            retriable.insert(name);
+        }
+    }
+    if retriable.is_empty() { Provocation::Nothing } else { Provocation::Retriable(retriable) }
+}

@@ -1,0 +1,172 @@
+//! Follows, for each input partition, which records wait for the service, and for how long it has not advanced.
+//!
+//! A partition advances when its group commits a higher offset, when one of its records gets its first output, or when
+//! the service reports one as processed. A fetch counts only if nothing else can, because a client library keeps
+//! fetching while its application hangs.
+
+use crate::harness::history::baseline::Baseline;
+use crate::harness::history::{Entry, Observations, Place, Positions};
+use crate::harness::plan::ServicePlan;
+use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::time::{Micros, Time};
+use simulator::scenarios::verbs::service::{Expectation, Guarantee};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The shortest wait that counts as a stall.
+const SHORTEST_STALL: Micros = Micros(2_000_000);
+
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// The number of each topic's commits that were read.
+    read: BTreeMap<Topic, usize>,
+    /// The number of reported ids that were read.
+    reported: usize,
+    /// For each input topic, the records that have neither an output nor a report.
+    unanswered: BTreeMap<Topic, BTreeMap<Box<str>, Place>>,
+    partitions: BTreeMap<TopicPartition, Partition>,
+    /// When any partition has last advanced.
+    pub advanced_at: Time,
+}
+
+#[derive(Default)]
+struct Partition {
+    /// The offset below which the service has shown that it has handled records.
+    frontier: i64,
+    /// The offsets from the frontier on that the service must handle.
+    waiting: BTreeSet<Offset>,
+    /// The time since the last advance in which records have waited, and the cluster could serve them.
+    waited: Micros,
+    /// The last such time that has ended with an advance.
+    last_wait: Micros,
+}
+
+/// The partition that has waited for the longest time.
+pub(super) struct Stall {
+    pub partition: TopicPartition,
+    pub offset: Offset,
+    pub waited: Micros,
+}
+
+/// Returns whether the service must show that it has handled an input record.
+fn is_owed(entry: &Entry, service: &ServicePlan, observed: &Observations) -> bool {
+    let is_owed_by = |expectation: &Expectation| {
+        if !expectation.guarantee.needs_baseline() {
+            return true;
+        }
+        let baseline = observed.baselines.get(&expectation.to_string());
+        let has_output =
+            |baseline: &Baseline| entry.id.as_ref().is_some_and(|id| baseline.by_id.contains_key(id));
+        // A service that updates results of its own shows its progress only by its position.
+        baseline.is_some_and(|baseline| has_output(baseline) || baseline.has_updates)
+    };
+    let mut own = service.expectations.iter().filter(|expectation| expectation.input == entry.place.0.topic);
+    service.expectations.is_empty() || own.any(is_owed_by)
+}
+
+/// Returns whether the outputs alone show the progress in an input topic.
+fn is_shown_by_output(topic: Topic, service: &ServicePlan, observed: &Observations) -> bool {
+    let shows_it = |expectation: &Expectation| match expectation.guarantee {
+        Guarantee::AtLeastOnce | Guarantee::ExactlyOnce => true,
+        Guarantee::InOrder => false,
+        Guarantee::SameAsWithoutFaults | Guarantee::AtLeastAsWithoutFaults => {
+            observed.baselines.get(&expectation.to_string()).is_some_and(|baseline| !baseline.has_updates)
+        }
+    };
+    let mut own = service.expectations.iter().filter(|expectation| expectation.input == topic).peekable();
+    own.peek().is_some() && own.all(shows_it)
+}
+
+impl Backlog {
+    /// Reads what has happened since the last call.
+    pub fn update(
+        &mut self,
+        service: &ServicePlan,
+        observed: &Observations,
+        positions: &Positions,
+        now: Time,
+    ) {
+        let new_in = |topic: &Topic, read: &BTreeMap<Topic, usize>| {
+            let log = &observed.logs[topic];
+            log.commits[read.get(topic).copied().unwrap_or(0)..].iter().map(|index| &log.entries[*index])
+        };
+        for topic in service.inputs() {
+            for entry in new_in(&topic, &self.read) {
+                let (partition, offset) = entry.place;
+                let own = self.partitions.entry(partition).or_default();
+                if offset.0 >= own.frontier && is_owed(entry, service, observed) {
+                    own.waiting.insert(offset);
+                }
+                if let Some(id) = &entry.id {
+                    self.unanswered.entry(topic).or_default().insert(id.clone(), entry.place);
+                }
+            }
+        }
+        for expectation in &service.expectations {
+            for topic in &expectation.outputs {
+                for id in new_in(topic, &self.read).filter_map(|entry| entry.id.as_deref()) {
+                    self.on_handled(expectation.input, id, now);
+                }
+            }
+        }
+        self.read = observed.logs.iter().map(|(topic, log)| (*topic, log.commits.len())).collect();
+        for id in &observed.reported[self.reported..] {
+            for topic in service.inputs() {
+                self.on_handled(topic, id, now);
+            }
+        }
+        self.reported = observed.reported.len();
+        for (partition, position) in &positions.offsets {
+            let topic = partition.topic;
+            let counts =
+                positions.committed_topics.contains(&topic) || !is_shown_by_output(topic, service, observed);
+            if counts && self.partitions.get(partition).is_some_and(|own| position.0 > own.frontier) {
+                self.advance(*partition, *position, now);
+            }
+        }
+    }
+
+    fn on_handled(&mut self, topic: Topic, id: &str, now: Time) {
+        if let Some((partition, offset)) = self.unanswered.get_mut(&topic).and_then(|ids| ids.remove(id)) {
+            self.advance(partition, offset + 1, now);
+        }
+    }
+
+    fn advance(&mut self, partition: TopicPartition, frontier: Offset, now: Time) {
+        self.advanced_at = now;
+        let own = self.partitions.get_mut(&partition).expect("the partition has had a record");
+        own.frontier = own.frontier.max(frontier.0);
+        own.waiting = own.waiting.split_off(&Offset(own.frontier));
+        if own.waited > Micros::ZERO {
+            own.last_wait = std::mem::take(&mut own.waited);
+        }
+    }
+
+    /// Returns whether any record waits for the service.
+    pub fn is_waiting(&self) -> bool {
+        self.partitions.values().any(|own| !own.waiting.is_empty())
+    }
+
+    /// Returns whether some input record has neither an output nor a report.
+    pub fn has_unanswered(&self) -> bool {
+        self.unanswered.values().any(|ids| !ids.is_empty())
+    }
+
+    /// Counts a time in which the cluster could serve the service.
+    pub fn wait(&mut self, span: Micros) {
+        for own in self.partitions.values_mut().filter(|own| !own.waiting.is_empty()) {
+            own.waited = own.waited + span;
+        }
+    }
+
+    /// Returns whether a partition is waiting for much longer than it did the last time. A service that writes or
+    /// commits at intervals therefore stalls only in its first interval.
+    pub fn is_stalled(&self) -> bool {
+        self.partitions.values().any(|own| own.waited > SHORTEST_STALL.max(own.last_wait + own.last_wait))
+    }
+
+    pub fn longest_stall(&self) -> Option<Stall> {
+        // The search goes backwards, because it returns the last of several equal values.
+        let (partition, own) = self.partitions.iter().rev().max_by_key(|(_, own)| own.waited)?;
+        Some(Stall { partition: *partition, offset: *own.waiting.first()?, waited: own.waited })
+    }
+}

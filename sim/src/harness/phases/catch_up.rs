@@ -1,0 +1,162 @@
+//! The last phase of a run: the faults have ended, and the service finishes its input.
+
+use super::limits::{CRASHES_IN_A_ROW, kept_crashing};
+use crate::harness::checks::flow::Flows;
+use crate::harness::cluster::{Activity, Cluster};
+use crate::harness::history::{Ending, ServiceHistory};
+use crate::harness::plan::ServicePlan;
+use kafka::time::{Micros, Time};
+use simulator::scenarios::verbs::service::Guarantee;
+use simulator::simulation::client_timeouts::DEFAULT_SESSION;
+
+/// How long the output must be unchanged before a service that has finished its input counts as done.
+const SETTLE: Micros = Micros(3_000_000);
+
+/// The crashes of one instance since the faults have stopped that explain why a service has not caught up.
+const CRASHES_AT_END: u32 = 3;
+
+/// The longest default timeout of a client's request: that of Java's JoinGroup, with a margin.
+const LONGEST_REQUEST: Micros = Micros(310_000_000);
+
+/// How long the phase lasts at most for a service that keeps gaining on its backlog.
+const LONGEST_PHASE: Micros = Micros(2 * 3600 * 1_000_000);
+
+pub(super) struct CatchUp {
+    began: Time,
+    /// When a client last waited for a broker that had lost its request. The time to catch up counts from then.
+    counts_from: Time,
+    /// The last value of [`Cluster::progress`] with the number of reported ids, and when either has changed.
+    progress: (i128, usize),
+    progressed_at: Time,
+    /// How long the service may stay without progress in its current state. It is stored, because it needs all logs.
+    patience: Option<Patience>,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Patience {
+    /// The service counts as done after this time without progress.
+    Limited(Micros),
+    /// The service has work left, and gets all the time that it may have.
+    Unlimited,
+}
+
+/// What the phase needs to know at each inspection.
+pub(super) struct Situation<'a> {
+    pub service: &'a ServicePlan,
+    pub cluster: &'a dyn Cluster,
+    pub activity: &'a Activity<'a>,
+    /// The time by which all faults of instances will have ended.
+    pub faults_end: Time,
+    /// When the service has last gained on its backlog.
+    pub advanced_at: Time,
+    pub longest_stall: Micros,
+}
+
+impl CatchUp {
+    pub fn new(now: Time) -> CatchUp {
+        CatchUp { began: now, counts_from: now, progress: (0, 0), progressed_at: now, patience: None }
+    }
+
+    /// Returns how the run ends, if it ends now.
+    pub fn inspect(&mut self, situation: &Situation<'_>) -> Option<Ending> {
+        let Situation { service, cluster, activity, .. } = *situation;
+        let now = cluster.now();
+        let progress = (cluster.progress(service), cluster.observations().reported.len());
+        if progress != self.progress || !activity.is_feed_written || now < situation.faults_end {
+            self.progress = progress;
+            self.progressed_at = now;
+            self.patience = None;
+        }
+        let quiet = now.since(self.progressed_at);
+        // A static member is refused until the session of its previous process has expired, and may rightly exit.
+        let timeouts = &activity.timeouts;
+        let excused =
+            if timeouts.has_static_member { timeouts.session.max(DEFAULT_SESSION) } else { Micros::ZERO };
+        let crashed_since = |since: Time, least| kept_crashing(activity.incidents, since + excused, least);
+        if let Some(ending) = crashed_since(self.progressed_at, CRASHES_IN_A_ROW) {
+            return Some(ending);
+        }
+        if now < self.began + LONGEST_REQUEST && cluster.has_half_open_request() {
+            self.counts_from = now;
+        }
+        if let Some(waited) = self.exceeded_time(situation) {
+            let waited_ms = (waited != service.catch_up).then_some(waited.millis() / 1000 * 1000);
+            let out_of_time = Ending::OutOfTime { is_progressing: quiet < service.patience, waited_ms };
+            return crashed_since(self.began, CRASHES_AT_END).or(Some(out_of_time));
+        }
+        if !service.has_deadline && now >= self.began + LONGEST_PHASE {
+            return Some(Ending::AtLimit);
+        }
+        if quiet < SETTLE.min(service.patience) {
+            return None;
+        }
+        if !matches!(self.patience(cluster), Patience::Limited(patience) if quiet >= patience) {
+            return None;
+        }
+        let has_just_crashed = kept_crashing(activity.incidents, now - SETTLE, 1).is_some();
+        if !activity.is_starting && !has_just_crashed {
+            return Some(Ending::Done);
+        }
+        // An instance that is starting may still write, or may turn out to be unable to start.
+        if quiet < service.patience + excused {
+            return None;
+        }
+        crashed_since(self.progressed_at, CRASHES_AT_END).or(Some(Ending::Done))
+    }
+
+    /// Returns the time that the service has had, if it gets no more.
+    fn exceeded_time(&mut self, situation: &Situation<'_>) -> Option<Micros> {
+        let service = situation.service;
+        let now = situation.cluster.now();
+        if service.has_deadline {
+            return (now >= self.counts_from + service.catch_up).then_some(service.catch_up);
+        }
+        let stalled = now.since(self.counts_from.max(situation.advanced_at));
+        // A service that keeps writing after it has finished its input never becomes quiet.
+        let is_over = stalled >= situation.longest_stall
+            || stalled >= service.catch_up && self.patience(situation.cluster) != Patience::Unlimited;
+        is_over.then(|| now.since(self.counts_from))
+    }
+
+    fn patience(&mut self, cluster: &dyn Cluster) -> Patience {
+        *self
+            .patience
+            .get_or_insert_with(|| patience(&cluster.service_history(), cluster.has_unreported_records()))
+    }
+}
+
+/// Returns how long a service in its current state may show no progress before it counts as done.
+pub(super) fn patience(service: &ServiceHistory, has_unreported_records: bool) -> Patience {
+    let usual = service.plan.patience;
+    let committed_topics = &service.positions.committed_topics;
+    let flows = Flows::of(service);
+    let mut patience = Micros::ZERO;
+    for flow in &flows.all {
+        let is_lacking =
+            |is_passed| flow.findings.iter().any(|one| one.breach.is_passed() == Some(is_passed));
+        // Without commits, the position only shows what the client library has fetched.
+        let is_certain = committed_topics.contains(&flow.expectation.input)
+            || flow.expectation.guarantee == Guarantee::InOrder;
+        if is_lacking(false) || is_lacking(true) && !is_certain || flow.abandoned.is_some() {
+            return Patience::Unlimited;
+        }
+        // The service may hold a record that it has committed. Without a baseline, it is unknown which are to come.
+        if is_lacking(true) || flow.unreadable.is_some() {
+            patience = usual;
+        }
+    }
+    if !service.unavailable.is_empty() || flows.unfinished.is_some() && flows.all.is_empty() {
+        return Patience::Unlimited;
+    }
+    // The output is complete, but the next consumer of the partition may repeat some of it.
+    if flows.unfinished.is_some() {
+        return Patience::Limited(usual + usual);
+    }
+    // A service without an expectation may be about to send its first report.
+    let awaits_reports =
+        has_unreported_records || flows.all.is_empty() && service.observed.reported.is_empty();
+    if committed_topics.is_empty() || awaits_reports {
+        patience = usual;
+    }
+    Patience::Limited(patience)
+}

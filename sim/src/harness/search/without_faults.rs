@@ -1,0 +1,112 @@
+//! The runs of a search that have the feed and no faults. Their seeds are fixed, so that a seed with faults has the same
+//! result in every search.
+
+use crate::harness::checks::Judged;
+use crate::harness::checks::baseline::learn;
+use crate::harness::checks::failure::{Kind, ServiceFailure};
+use crate::harness::checks::service::why_incomplete;
+use crate::harness::faults::Schedule;
+use crate::harness::history::ServiceHistory;
+use crate::harness::history::baseline::{Baseline, Baselines};
+use crate::harness::plan::Plan;
+use crate::harness::run::run;
+use simulator::scenarios::problem::Problem;
+use simulator::search::jobs::{self, Jobs};
+use std::sync::Mutex;
+use std::time::Duration;
+
+/// The seed of each run, and how much later than usual it begins. The second date differs from the first in its day,
+/// hour, minute and second, and by more than a run lasts. So every digit of a timestamp varies that can vary in a run.
+const RUNS: [(u64, Duration); 2] =
+    [(1_000_001, Duration::ZERO), (1_000_002, Duration::from_secs(3 * 86_400 + 49_049))];
+
+/// What one run without faults has shown.
+struct Ran {
+    service: ServiceHistory,
+    failures: Vec<ServiceFailure>,
+}
+
+#[derive(Default)]
+pub(super) struct WithoutFaults {
+    pub baselines: Baselines,
+    /// The failures of the first run, once it has taken place.
+    failures: Mutex<Option<Vec<ServiceFailure>>>,
+}
+
+/// Returns `None` if the run was cancelled.
+fn run_once(plan: &Plan, index: usize, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Ran>, Problem> {
+    let (seed, later_by) = RUNS[index];
+    let schedule = Schedule::without_faults(later_by);
+    let Some(mut run) = run(plan, &schedule, seed, &Baselines::new(), is_cancelled)? else { return Ok(None) };
+    let verdict = Judged::of(&run.history).verdict.service.expect("a plan has a service");
+    let cluster = run.history.clusters.pop().expect("a run has a cluster");
+    Ok(Some(Ran { service: cluster.service.expect("a plan has a service"), failures: verdict.failures }))
+}
+
+impl Ran {
+    /// Returns why the output of the run is not all that the service would write, if it is not.
+    fn why_incomplete(&self) -> Option<String> {
+        let is_fatal = |failure: &&ServiceFailure| {
+            matches!(failure.kind, Kind::NeverConnected | Kind::KeepsCrashing | Kind::Behind)
+        };
+        let failure = self.failures.iter().find(is_fatal).map(|failure| failure.message.clone());
+        failure.or_else(|| why_incomplete(&self.service)).map(|why| format!("even without faults, {why}"))
+    }
+}
+
+impl WithoutFaults {
+    /// Runs the plan twice, if an expectation needs a baseline. Returns `None` if a run was cancelled.
+    ///
+    /// # Errors
+    /// If a cluster or the command does not start.
+    pub fn new(
+        plan: &Plan,
+        pool: &Jobs<'_>,
+        is_cancelled: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Option<WithoutFaults>, Problem> {
+        if plan.service.needing_baseline().next().is_none() {
+            return Ok(Some(WithoutFaults::default()));
+        }
+        assert_eq!(pool.count, RUNS.len(), "the pool has a job for each run");
+        let mut results = Vec::new();
+        jobs::in_parallel(
+            pool,
+            |index| run_once(plan, index, is_cancelled),
+            |result, _| {
+                results.push(result);
+                true
+            },
+        );
+        let runs: Option<Vec<Ran>> = results.into_iter().collect::<Result<_, _>>()?;
+        let Some([first, second]) = runs.as_deref() else { return Ok(None) };
+        let incomplete = first.why_incomplete().or_else(|| second.why_incomplete());
+        let mut baselines = Baselines::new();
+        for expectation in plan.service.needing_baseline() {
+            let baseline = match &incomplete {
+                Some(reason) => Baseline::unusable(reason.clone()),
+                None => learn(expectation, [&first.service, &second.service]),
+            };
+            baselines.insert(expectation.to_string(), baseline);
+        }
+        Ok(Some(WithoutFaults { baselines, failures: Mutex::new(Some(first.failures.clone())) }))
+    }
+
+    /// Returns whether an expectation fails in the same way without faults. The first call may run the plan.
+    ///
+    /// # Errors
+    /// If a cluster or the command does not start.
+    pub fn has(
+        &self,
+        failure: &ServiceFailure,
+        plan: &Plan,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<bool, Problem> {
+        let mut failures = self.failures.lock().expect("no run panics");
+        if failures.is_none() {
+            *failures = run_once(plan, 0, is_cancelled)?.map(|ran| ran.failures);
+        }
+        let is_same =
+            |other: &ServiceFailure| other.kind == failure.kind && other.expectation == failure.expectation;
+        Ok(failures.iter().flatten().any(is_same))
+    }
+}

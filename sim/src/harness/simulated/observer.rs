@@ -1,0 +1,99 @@
+//! Collects the [`Observations`] of a service during a session. A replay collects the same.
+
+use super::tail::Tail;
+use crate::harness::history::baseline::{Baseline, add_part};
+use crate::harness::history::conduct::Trouble;
+use crate::harness::history::{Log, Observations};
+use crate::harness::plan::ServicePlan;
+use kafka::ids::Topic;
+use kafka::messages::{Request, Response};
+use kafka::time::Time;
+use simulator::observers::checkers::external::Report;
+use simulator::simulation::World;
+use simulator::simulation::instances::InstanceId;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(super) struct ServiceObserver {
+    /// A history shares this for as long as it is needed.
+    pub observed: Arc<Observations>,
+    tail: Tail,
+    reported: BTreeSet<Box<str>>,
+}
+
+/// Returns the topics whose records are observed.
+pub(super) fn topics_of(service: &ServicePlan) -> BTreeSet<Topic> {
+    service.inputs().into_iter().chain(service.outputs()).collect()
+}
+
+impl ServiceObserver {
+    pub fn new(service: &ServicePlan) -> ServiceObserver {
+        let logs = topics_of(service).into_iter().map(|topic| (topic, Log::default())).collect();
+        ServiceObserver {
+            observed: Arc::new(Observations { logs, ..Observations::default() }),
+            tail: Tail::new(service.clone()),
+            reported: BTreeSet::new(),
+        }
+    }
+
+    fn observed(&mut self) -> &mut Observations {
+        Arc::make_mut(&mut self.observed)
+    }
+
+    /// Takes the changes of the logs. Call this after each event, while the consumers' positions are still those of
+    /// the moment of the change.
+    pub fn read_logs(&mut self, world: &mut World) {
+        while let Some((at, partition, change)) = world.next_log_change() {
+            self.tail.on_change(at, partition, change, &mut Arc::make_mut(&mut self.observed).logs, world);
+        }
+    }
+
+    pub fn on_request(&mut self, instance: InstanceId, request: &Request) {
+        let work = self.observed().conduct.work.entry(instance).or_default();
+        match request {
+            // The workers of Kafka Connect form a group that has no offsets.
+            Request::JoinGroup(join) => work.is_member |= &*join.protocol_type == "consumer",
+            Request::ConsumerGroupHeartbeat(_) => work.is_member = true,
+            Request::OffsetCommit(_) | Request::TxnOffsetCommit(_) => work.has_committed = true,
+            Request::Produce(_) => work.has_produced = true,
+            _ => {}
+        }
+    }
+
+    pub fn on_response(&mut self, instance: InstanceId, response: &Response, now: Time) {
+        let has_records = match response {
+            Response::Fetch(fetch) => fetch.partitions.iter().any(|one| !one.records.is_empty()),
+            Response::ShareFetch(fetch) => {
+                fetch.fetched.values().flatten().any(|one| !one.acquired.is_empty())
+            }
+            _ => false,
+        };
+        if has_records {
+            let work = self.observed().conduct.work.entry(instance).or_default();
+            let first = work.received.map_or(now, |(first, _)| first);
+            work.received = Some((first, now));
+        }
+    }
+
+    pub fn on_trouble(&mut self, instance: InstanceId, trouble: Trouble, now: Time) {
+        self.observed().conduct.add_trouble(instance, trouble, now);
+    }
+
+    /// Notes a report that the checkers have accepted.
+    pub fn on_report(&mut self, json: &str) {
+        let report = Report::parse(json).expect("the checkers have read the report");
+        for id in report.processed.into_iter().flatten() {
+            if self.reported.insert(id.clone()) {
+                self.observed().reported.push(id);
+            }
+        }
+    }
+
+    pub fn on_baseline(&mut self, expectation: String, part: Baseline) {
+        add_part(&mut self.observed().baselines, expectation, part);
+    }
+
+    pub fn on_memory_full(&mut self) {
+        self.observed().was_memory_full = true;
+    }
+}

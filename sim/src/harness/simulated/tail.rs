@@ -1,0 +1,190 @@
+//! Follows the committed logs of a service's topics, and adds each record to the history when it is committed.
+
+use super::inspect;
+use crate::harness::history::{Entry, Log, Logs, Removal, State};
+use crate::harness::plan::ServicePlan;
+use bytes::Bytes;
+use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
+use kafka::time::Time;
+use simulator::simulation::World;
+use simulator::simulation::log_changes::LogChange;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) struct Tail {
+    service: ServicePlan,
+    /// The topics whose values an expectation compares.
+    with_values: BTreeSet<Topic>,
+    partitions: BTreeMap<TopicPartition, Partition>,
+}
+
+/// What is in the committed log of one partition now. Each number is an index into the entries of its topic.
+#[derive(Default)]
+struct Partition {
+    /// The records, in the order of their offsets.
+    records: Vec<usize>,
+    /// The records of each producer's open transaction.
+    open: BTreeMap<i64, Vec<usize>>,
+    /// The transactions that have ended, in the order of their markers.
+    ended: Vec<Transaction>,
+}
+
+struct Transaction {
+    marker: Offset,
+    producer: i64,
+    records: Vec<usize>,
+}
+
+impl Tail {
+    pub fn new(service: ServicePlan) -> Tail {
+        let with_values = service.needing_baseline().flat_map(|one| one.outputs.iter().copied()).collect();
+        Tail { service, with_values, partitions: BTreeMap::new() }
+    }
+
+    pub fn on_change(
+        &mut self,
+        at: Time,
+        partition: TopicPartition,
+        change: LogChange,
+        logs: &mut Logs,
+        world: &World,
+    ) {
+        let log = logs.get_mut(&partition.topic).expect("each watched topic has a log");
+        match change {
+            LogChange::Committed(batch) if batch.header.attributes & CONTROL != 0 => {
+                self.partitions.entry(partition).or_default().on_marker(&batch, at, log);
+            }
+            LogChange::Committed(batch) => self.add_records(partition, &batch, at, log),
+            LogChange::Unreadable(offset) => _ = log.unreadable.get_or_insert((partition, offset)),
+            LogChange::Lost(offset) => self.partitions.entry(partition).or_default().lose_from(offset, log),
+            LogChange::Deleted(start) => {
+                let Some(position) = self.position(partition, world) else { return };
+                let own = self.partitions.entry(partition).or_default();
+                let first = own.first_from(position, log);
+                let end = own.first_from(start, log).max(first);
+                for index in &own.records[first..end] {
+                    log.entries[*index].removed_early.get_or_insert(Removal::Deletion);
+                }
+            }
+            LogChange::Compacted => {
+                let Some(position) = self.position(partition, world) else { return };
+                let own = self.partitions.entry(partition).or_default();
+                for offset in world.checks.compacted_from(partition, position) {
+                    if let Some(index) = own.records.get(own.first_from(offset, log))
+                        && log.entries[*index].place.1 == offset
+                    {
+                        log.entries[*index].removed_early.get_or_insert(Removal::Compaction);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns how far the service has read a partition, if that is one of its input.
+    fn position(&self, partition: TopicPartition, world: &World) -> Option<Offset> {
+        inspect::positions(&self.service, world).offsets.get(&partition).copied()
+    }
+
+    fn add_records(&mut self, partition: TopicPartition, batch: &RecordBatch, at: Time, log: &mut Log) {
+        let header = &batch.header;
+        let is_transactional = header.magic >= 2 && header.attributes & TRANSACTIONAL != 0;
+        let keeps_value = self.with_values.contains(&partition.topic);
+        let own = self.partitions.entry(partition).or_default();
+        for record in batch.records().map_while(Result::ok) {
+            let index = log.entries.len();
+            own.records.push(index);
+            if is_transactional {
+                own.open.entry(header.producer_id).or_default().push(index);
+            } else {
+                log.commits.push(index);
+            }
+            log.entries.push(Entry {
+                id: self.service.record_id.read(&record),
+                place: (partition, record.offset),
+                batch: (header.base_offset, header.crc),
+                state: if is_transactional { State::Open } else { State::Committed },
+                at,
+                timestamp: record.timestamp.0,
+                // A slice would keep the whole batch in memory after retention has deleted it.
+                key: record.key.as_deref().map(Bytes::copy_from_slice),
+                value: record.value.filter(|_| keeps_value),
+                removed_early: None,
+            });
+        }
+    }
+}
+
+impl Partition {
+    /// Returns the position in `records` of the first record at `offset` or after it.
+    fn first_from(&self, offset: Offset, log: &Log) -> usize {
+        self.records.partition_point(|index| log.entries[*index].place.1 < offset)
+    }
+
+    fn on_marker(&mut self, batch: &RecordBatch, at: Time, log: &mut Log) {
+        let state = match ControlRecord::of(batch) {
+            Some(ControlRecord::Commit { .. }) => State::Committed,
+            Some(ControlRecord::Abort { .. }) => State::Aborted,
+            _ => return,
+        };
+        let producer = batch.header.producer_id;
+        let Some(records) = self.open.remove(&producer) else { return };
+        for index in &records {
+            log.entries[*index].state = state;
+            log.entries[*index].at = at;
+        }
+        if state == State::Committed {
+            log.commits.extend(&records);
+        }
+        self.ended.push(Transaction { marker: batch.header.base_offset, producer, records });
+    }
+
+    fn lose_from(&mut self, offset: Offset, log: &mut Log) {
+        // A transaction whose marker is lost is open again.
+        while let Some(transaction) = self.ended.pop_if(|last| last.marker >= offset) {
+            for index in &transaction.records {
+                log.entries[*index].state = State::Open;
+            }
+            self.open.entry(transaction.producer).or_default().splice(0..0, transaction.records);
+        }
+        for index in self.records.split_off(self.first_from(offset, log)) {
+            log.entries[index].state = State::Lost;
+        }
+        for records in self.open.values_mut() {
+            records.retain(|index| log.entries[*index].state == State::Open);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka::time::Timestamp;
+
+    #[test]
+    fn a_lost_marker_reopens_its_transaction_and_later_records_are_lost() {
+        let partition = TopicPartition::new("out", 0);
+        let entry = |offset| Entry {
+            id: None,
+            place: (partition, Offset(offset)),
+            batch: (Offset(offset), 0),
+            state: State::Open,
+            at: Time::ZERO,
+            timestamp: 0,
+            key: None,
+            value: None,
+            removed_early: None,
+        };
+        let mut log = Log { entries: vec![entry(0), entry(2)], ..Log::default() };
+        let mut own = Partition { records: vec![0, 1], open: [(7, vec![0])].into(), ended: Vec::new() };
+        let mut marker = ControlRecord::Commit { coordinator_epoch: 0 }.build(7, 0, Timestamp(0)).unwrap();
+        marker.header.base_offset = Offset(1);
+        let states = |log: &Log| Vec::from_iter(log.entries.iter().map(|entry| entry.state));
+        own.on_marker(&marker, Time(5), &mut log);
+        assert_eq!(states(&log), [State::Committed, State::Open]);
+        own.lose_from(Offset(1), &mut log);
+        assert_eq!(states(&log), [State::Open, State::Lost]);
+        own.on_marker(&marker, Time(9), &mut log);
+        assert_eq!((states(&log), log.entries[0].at), (vec![State::Committed, State::Lost], Time(9)));
+    }
+}
