@@ -79,9 +79,9 @@ pub struct Test {
     /// or `at-least-as-without-faults`, which allows repeats. Can be repeated.
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
-    /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm, no-commit,
-    /// idle-instance, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is repeated or
-    /// pending. Takes a list, as in duplicated,exit.
+    /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm,
+    /// no-commit, idle-instance, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is
+    /// repeated or pending. Takes a list, as in duplicated,exit.
     #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
     pub fail_on: Vec<String>,
     /// The number of copies of the service [default: 1].

@@ -58,7 +58,8 @@ impl<'a> Printer<'a> {
     pub fn on_progress(&mut self, progress: Progress<'_>) -> Result<(), Problem> {
         match progress {
             Progress::Begins(results) => {
-                // A path that cannot be written is reported before any seed runs. If Trial is killed, this report stays.
+                // A path that cannot be written is reported before any seed runs. If Trial is killed, this
+                // report stays.
                 self.write_junit(Some(Case::error("the search has not finished".to_owned())))?;
                 let Search { name, plan, jobs, .. } = self.search;
                 self.out.error(&format!(

@@ -9,7 +9,8 @@ use serde::Serialize;
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Verdict {
     /// Whether no property was violated, and neither the application, its client library nor a step has failed. A loss
-    /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as acknowledged.
+    /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as
+    /// acknowledged.
     #[serde(rename = "ok")]
     pub is_ok: bool,
     /// The verdict as lines for a terminal, with losses and violations first.

@@ -234,7 +234,14 @@ fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&
             listed.push(incident);
         }
     }
-    listed.shared_sort_by_key(|incident| (incident.at, is_forced_expiry(incident)));
+    // A process that stops after SIGTERM has not chosen to.
+    for stop in listed.clone().into_iter().filter(|incident| matches!(incident.what, What::Stopped(_))) {
+        let is_its_signal = |one: &&Incident| one.what == What::Terminated && one.instance == stop.instance;
+        let signal = incidents.iter().filter(is_its_signal).rfind(|one| one.at <= stop.at);
+        listed.extend(signal.filter(|signal| !listed.contains(signal)));
+    }
+    listed
+        .shared_sort_by_key(|incident| (incident.at, is_forced_expiry(incident), incident.what.is_ending()));
     listed
 }
 

@@ -128,6 +128,10 @@ fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster
         Outcome::Passed => service.totals(),
         Outcome::Failed(_) => unreachable!("a failure has its own headline"),
     };
+    if let Some(processed) = cluster.audit.application.as_ref().and_then(|application| application.processed)
+    {
+        clauses.push(format!("{} reported as processed", counted(processed, "record", "records")));
+    }
     if !cluster.kafka_failures.is_empty() {
         clauses.insert(0, "Kafka broke a guarantee".to_owned());
     }

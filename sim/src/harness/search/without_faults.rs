@@ -1,5 +1,5 @@
-//! The runs of a search that have the feed and no faults. Their seeds are fixed, so that a seed with faults has the same
-//! result in every search.
+//! The runs of a search that have the feed and no faults. Their seeds are fixed, so that a seed with faults has the
+//! same result in every search.
 
 use crate::harness::checks::Judged;
 use crate::harness::checks::baseline::learn;

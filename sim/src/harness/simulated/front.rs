@@ -23,6 +23,7 @@ use simulator::observers::trace::layout::abbreviated;
 use simulator::observers::trace::recorder::Known;
 use simulator::scenarios::run::live::{Observed, Observer};
 use simulator::simulation::World;
+use simulator::simulation::incidents::What;
 use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
@@ -387,11 +388,13 @@ impl<'a> Front<'a> {
                     .nodes
                     .broker(connection.ends.1)
                     .is_some_and(|it| it.security_config().has_authorizer);
-                let mut errors =
-                    self.translator.last_errors().iter().map(|(api, code)| (api, code.newest_name()));
-                if let Some((api, error)) =
-                    errors.find(|(_, name)| has_authorizer && name.ends_with("_AUTHORIZATION_FAILED"))
-                {
+                let is_denial = |(_, error): &&(_, ErrorCode)| {
+                    has_authorizer
+                        && error.newest_name().ends_with("_AUTHORIZATION_FAILED")
+                        && !was_injected(*error, world)
+                };
+                if let Some((api, error)) = self.translator.last_errors().iter().find(is_denial) {
+                    let error = error.newest_name();
                     let user = connection.user.as_deref().unwrap_or(ANONYMOUS);
                     mistake = Some(format!("has the user {user}, and gets {error} for {api}"));
                 }
@@ -424,6 +427,15 @@ fn node_of(world: &World, broker: BrokerId) -> Result<NodeId, String> {
 /// Names a client in a warning.
 fn client(client_id: &str) -> String {
     format!("the client `{}`", abbreviated(client_id, LONGEST_CLIENT_ID))
+}
+
+/// Returns whether a step has injected an error, which then says nothing about the user's ACLs.
+fn was_injected(code: ErrorCode, world: &World) -> bool {
+    world
+        .incidents
+        .iter()
+        .rev()
+        .any(|incident| matches!(incident.what, What::Refused { error, .. } if error == code))
 }
 
 /// Returns what is wrong with the settings of a client whose login gets this response, as the predicate of a sentence.

@@ -31,7 +31,10 @@ fn an_admin_command_that_waits_delays_neither_faults_nor_other_admin_commands() 
         server.steps(r#"[{"create_topic": {"topic": "alone", "assignment": [[2]]}}, {"skip": "2s"}]"#);
         std::thread::scope(|threads| {
             let waiting = threads.spawn(|| {
-                server.steps(r#"[{"kill": "broker-2"}, {"delete_records": {"of": "alone-0", "before": 0}}]"#);
+                let steps = r#"[{"kill": "broker-2"}, {"delete_records": {"of": "alone-0", "before": 0}}]"#;
+                let (status, body) = server.post("/steps", steps);
+                // The request can reach the restarted broker before that is the leader again.
+                assert!(status == 200 || body.contains("NOT_LEADER_OR_FOLLOWER"), "{body}");
             });
             let create = r#"{"create_topic": {"topic": "other", "assignment": [[0]]}}"#;
             server.steps(&format!(r#"[{}, {{"skip": "20s"}}, {create}]"#, until_down("broker-2")));

@@ -18,6 +18,9 @@ fn service() {
     let Ok(mode) = std::env::var("MODE") else { return };
     let mut client = Client::new(connect(&std::env::var("BOOTSTRAP_SERVERS").unwrap()), "billing");
     let pause = || std::thread::sleep(Duration::from_millis(50));
+    let marker = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("started");
+    let is_first_process = std::fs::File::create_new(marker).is_ok();
+    let is_stuck = mode == "stuck" || mode == "stuck-until-restart" && is_first_process;
     let mut position = loop {
         client.call(10, 0, &string("billing"));
         match client.committed("billing", "orders") {
@@ -28,7 +31,7 @@ fn service() {
     loop {
         let end = client.end_offset("orders");
         client.fetch("orders", position);
-        if end > position && mode != "stuck" {
+        if end > position && !is_stuck {
             if mode == "commits-first" {
                 assert_eq!(client.commit("billing", "orders", end), 0);
             }
@@ -79,6 +82,11 @@ fn tested(folder: &Path, (mode, guarantee): (&str, &str), faults: &str, options:
     trial(folder, mode, &[&before[..], &shape, options, &command].concat())
 }
 
+fn saved_session(folder: &Path) -> String {
+    let mut saved = std::fs::read_dir(folder.join("found")).unwrap().map(|file| file.unwrap().path());
+    saved.find(|path| path.extension().unwrap() == "session").unwrap().display().to_string()
+}
+
 /// Runs the cases at the same time, because they mostly wait. Each gets an empty folder.
 #[allow(clippy::disallowed_methods, reason = "the cases wait for other processes")]
 fn together(cases: &[&(dyn Fn(&Path) + Sync)]) {
@@ -108,9 +116,8 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
             ran.has(1, &["never reached invoices", "the mistake: instance 1's OffsetCommit request"]);
             let report = std::fs::read_to_string(folder.join("report.xml")).unwrap();
             assert!(report.contains(r#"failures="1""#) && report.contains("instance 1&apos;s"), "{report}");
-            let mut saved = std::fs::read_dir(folder.join("found")).unwrap().map(|file| file.unwrap().path());
-            let session = saved.find(|path| path.extension().unwrap() == "session").unwrap();
-            let on_session = |command| trial(folder, "", &[command, session.to_str().unwrap()]);
+            let session = saved_session(folder);
+            let on_session = |command| trial(folder, "", &[command, &session]);
             on_session("replay").has(1, &["the replay has the recorded hash", "never reached invoices"]);
             on_session("why").has(0, &explanation);
             on_session("shrink").has(2, &["`trial test` shrinks"]);
@@ -140,7 +147,7 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
         &|folder| {
             // A service that drops records without any fault has not committed too early.
             let ran = tested(folder, ("skips", "at-least-once"), "", &[]);
-            ran.has(1, &["order-3 never reached invoices", "the service skips it"]);
+            ran.has(1, &["order-3 never reached invoices", "same-as-without-faults"]);
             assert!(!ran.output.contains("the mistake"), "{}", ran.output);
         },
         &|folder| {
@@ -155,6 +162,71 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
             tested(folder, ("right", "in-order"), faults, &[]).has(0, &["in-order kept for 20 records"]);
             tested(folder, ("right", "in-order"), faults, &["--clock", "real"])
                 .has(0, &["kept for 20 records"]);
+        },
+    ]);
+}
+
+#[test]
+fn a_filter_is_compared_with_its_runs_without_faults() {
+    const REPEAT: &str = r#", {"kill_instance": {"before": "OffsetCommit"}}"#;
+    together(&[
+        &|folder| {
+            let ran = tested(folder, ("skips", "at-least-as-without-faults"), REPEAT, &[]);
+            ran.has(0, &["kept for 20 records (19 in invoices)", "duplicated in invoices"]);
+        },
+        &|folder| {
+            let ran = tested(folder, ("skips", "same-as-without-faults"), REPEAT, &[]);
+            let failure = "has the same output 2 times in invoices, and 1 time without faults";
+            ran.has(1, &[failure]);
+            // The session has the outputs without faults, and so gives the same verdict.
+            trial(folder, "", &["replay", &saved_session(folder)]).has(1, &[failure]);
+        },
+    ]);
+}
+
+#[test]
+fn the_whole_run_is_judged() {
+    together(&[
+        &|folder| {
+            let late_kill = r#", {"run_for": "20s"}, {"kill_instance": {}}"#;
+            let ran = tested(folder, ("stuck-until-restart", "at-least-once"), late_kill, &["--no-shrink"]);
+            ran.has(1, &["it has not advanced orders-0 for 12s"]);
+        },
+        &|folder| {
+            let early_kill = r#", {"run_for": "5s"}, {"kill_instance": {}}"#;
+            let ran = tested(folder, ("stuck-until-restart", "at-least-once"), early_kill, &[]);
+            ran.has(0, &["kept for 20 records", "longest delay"]);
+        },
+        &|folder| {
+            let ran = tested(folder, ("right", "exactly-once"), &deletion_of("invoices"), &[]);
+            ran.has(0, &["kept for 20 records"]);
+        },
+        &|folder| {
+            let ran = tested(folder, ("skips", "at-least-once"), &deletion_of("orders"), &[]);
+            ran.has(1, &["order-3 never reached invoices"]);
+        },
+    ]);
+}
+
+/// Returns the steps that delete the first records of a topic after the service has handled them.
+fn deletion_of(topic: &str) -> String {
+    format!(r#", {{"run_for": "2s"}}, {{"delete_records": {{"of": "{topic}-0", "before": 10}}}}"#)
+}
+
+#[test]
+fn a_fault_without_effect_is_reported_as_not_tested() {
+    const NEVER: &str = r#", {"kill_instance": {"before": "EndTxn"}, "allow_no_effect": true}"#;
+    together(&[
+        &|folder| {
+            let ran = tested(folder, ("right", "at-least-once"), NEVER, &["--junit", "new/report.xml"]);
+            ran.has(0, &[]);
+            assert!(ran.output.lines().last().unwrap().contains("not tested"), "{}", ran.output);
+            let report = std::fs::read_to_string(folder.join("new/report.xml")).unwrap();
+            assert!(report.contains(r#"skipped="1""#), "{report}");
+        },
+        &|folder| {
+            let ran = tested(folder, ("right", "at-least-once"), NEVER, &["--fail-on", "no-fault"]);
+            ran.has(1, &["none of the file's faults took effect"]);
         },
     ]);
 }
@@ -207,7 +279,9 @@ fn bad_input_is_refused_before_anything_runs() {
         ("test --feed a --rate 10000 --for 1h -- true", "the limit is 5000000"),
         ("test --feed a --aborted 10 --era 0.10.2 -- true", "has no transactions"),
         ("test --feed a --samples none.txt -- true", "none.txt"),
-        ("test --feed a --junit no/such.xml -- true", "cannot be written"),
+        ("test --feed a --junit kills.json/report.xml -- true", "cannot be written"),
+        ("test --feed a --without kill_instances -- true", "did you mean `kill_instance`"),
+        ("test --feed a --fail-on exits -- true", "did you mean `exit`"),
         ("test --feed a -- ./no-such-program", "`./no-such-program` cannot be started"),
         ("test kills.json -- true", "needs instances of a service"),
     ];

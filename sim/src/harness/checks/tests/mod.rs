@@ -1,1 +1,6 @@
-//! Tests.
+//! Tests the checks with histories of services that are written by hand.
+
+mod correct;
+mod remarks;
+mod run;
+mod wrong;
