@@ -76,7 +76,10 @@ enum Outcome {
 /// Runs the command.
 pub fn main() -> ExitCode {
     panics::exit_on_panic();
-    let arguments = Arguments::parse();
+    let arguments = Arguments::try_parse().unwrap_or_else(|error| {
+        test::on_invalid_arguments(&error);
+        error.exit()
+    });
     let mut out = Out::new(arguments.color);
     if std::io::stdout().is_terminal()
         && let Some((terminal_size::Width(columns), _)) = terminal_size::terminal_size()

@@ -13,6 +13,7 @@ use super::{Outcome, interrupt};
 use crate::harness::search::{Results, Search, name_of};
 use print::Printer;
 use simulator::scenarios::problem::Problem;
+use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 /// Runs `trial test`.
@@ -51,6 +52,24 @@ fn plan_search<'a>(
         junit::write(path, &name, &[junit::Case::error(problem.to_string())]).ok();
     }
     search
+}
+
+/// Replaces the JUnit report of an earlier search, if the command line names one but cannot be parsed.
+pub(super) fn on_invalid_arguments(error: &clap::Error) {
+    let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let options: Vec<&str> = words.iter().map(String::as_str).take_while(|word| *word != "--").collect();
+    let separate = options.windows(2).find(|pair| pair[0] == "--junit").map(|pair| pair[1]);
+    let Some(path) = separate.or_else(|| options.iter().find_map(|word| word.strip_prefix("--junit=")))
+    else {
+        return;
+    };
+    // If the value of `--junit` was forgotten, the next word names another file.
+    let path = Path::new(path);
+    let is_report =
+        path.is_file() && std::fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuite"));
+    if error.use_stderr() && options.contains(&"test") && is_report {
+        junit::write(path, "trial", &[junit::Case::error(format!("invalid options: {}", error.kind()))]).ok();
+    }
 }
 
 fn run(search: &Search<'_>, mut printer: Printer<'_>) -> Result<Results, Problem> {

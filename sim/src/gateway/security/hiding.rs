@@ -9,6 +9,9 @@ use std::sync::LazyLock;
 /// The length in bytes from which a password is hidden even inside a longer word.
 const DISTINCTIVE: usize = 8;
 
+/// The most bytes of one escaped character.
+const LONGEST_CHARACTER: usize = 12;
+
 /// The most bytes before a password in which an escape is searched.
 const LONGEST_ESCAPE: usize = 48;
 
@@ -24,15 +27,68 @@ fn ends_with_escape(text: &str) -> bool {
     ESCAPE.is_match(&text[start.expect("the end of a text is a boundary")..])
 }
 
-/// Replaces each of `words`. A short one stays where it is part of a longer word, because it may be there by chance.
-pub(super) fn without_words<'a, 'w>(text: &'a str, words: impl Iterator<Item = &'w str>) -> Cow<'a, str> {
+/// Returns a pattern for the ways in which JSON, XML, URLs, shells and string literals write a character.
+fn spellings(character: char) -> String {
+    if character.is_ascii_alphanumeric() {
+        return character.to_string();
+    }
+    let text = character.to_string();
+    let units = String::from_iter(text.encode_utf16().map(|unit| format!(r"\\+u{unit:04x}")));
+    let bytes = String::from_iter(text.bytes().map(|byte| format!(r"(?:%|%25|\\+x){byte:02x}")));
+    let further = match character {
+        ' ' => r"|\+",
+        '\'' => r#"|'"'"'|'\\''"#,
+        _ => "",
+    };
+    let code = u32::from(character);
+    format!(
+        r"(?:(?i:{units}|{bytes}|\\+x{code:02x})|&#?\w{{1,8}};{further}|\\*{})",
+        regex_lite::escape(&text)
+    )
+}
+
+/// A text that must not be shown.
+pub(super) struct Secret {
+    text: String,
+    /// The longest part that is the same in every spelling. It is much faster to find than the pattern.
+    plain_part: String,
+    /// `None` if nothing in the text is ever escaped, or if the text is too long for a pattern.
+    pattern: Option<Regex>,
+}
+
+impl Secret {
+    pub fn new(text: &str) -> Secret {
+        let parts = text.split(|character: char| !character.is_ascii_alphanumeric());
+        let plain_part = parts.max_by_key(|part| part.len()).unwrap_or_default().to_owned();
+        let pattern = (plain_part != text).then(|| String::from_iter(text.chars().map(spellings)));
+        Secret { text: text.to_owned(), plain_part, pattern: pattern.and_then(|it| Regex::new(&it).ok()) }
+    }
+
+    /// Returns the length in bytes that the secret has at most in a usual spelling.
+    pub fn longest_spelling(&self) -> usize {
+        self.text.len() * LONGEST_CHARACTER
+    }
+
+    /// Returns the start and the text of each occurrence.
+    fn occurrences<'a>(&self, text: &'a str) -> Vec<(usize, &'a str)> {
+        match &self.pattern {
+            _ if !text.contains(&self.plain_part) => Vec::new(),
+            Some(pattern) => pattern.find_iter(text).map(|found| (found.start(), found.as_str())).collect(),
+            None => text.match_indices(&self.text).collect(),
+        }
+    }
+}
+
+/// Replaces each of `secrets`. A short one stays where it is part of a longer word, because it may be there by chance.
+pub(super) fn without_secrets<'a>(text: &'a str, secrets: &[Secret]) -> Cow<'a, str> {
     let is_whole = |(start, word): &(usize, &str)| {
         let before = &text[..*start];
         let begins_word = !before.ends_with(char::is_alphanumeric) || ends_with_escape(before);
         word.len() >= DISTINCTIVE
             || begins_word && !text[start + word.len()..].starts_with(char::is_alphanumeric)
     };
-    let mut found = Vec::from_iter(words.flat_map(|word| text.match_indices(word)).filter(is_whole));
+    let mut found =
+        Vec::from_iter(secrets.iter().flat_map(|secret| secret.occurrences(text)).filter(is_whole));
     if found.is_empty() {
         return text.into();
     }
@@ -64,7 +120,8 @@ mod tests {
 
     #[test]
     fn a_password_is_hidden_unless_it_is_part_of_a_longer_word() {
-        let hidden = without_words("done: password=one, one-two; ones", ["one", "one-two"].into_iter());
+        let hidden =
+            without_secrets("done: password=one, one-two; ones", &["one", "one-two"].map(Secret::new));
         assert_eq!(hidden, "done: password=[hidden], [hidden]; ones");
     }
 
@@ -82,11 +139,11 @@ mod tests {
             "%3D",
         ] {
             assert_eq!(
-                without_words(&format!("{before}one"), ["one"].into_iter()),
+                without_secrets(&format!("{before}one"), &["one"].map(Secret::new)),
                 format!("{before}[hidden]")
             );
         }
-        assert_eq!(without_words("xlong-secrets", ["long-secret"].into_iter()), "x[hidden]s");
+        assert_eq!(without_secrets("xlong-secrets", &["long-secret"].map(Secret::new)), "x[hidden]s");
     }
 
     #[test]

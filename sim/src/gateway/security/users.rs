@@ -1,6 +1,6 @@
 //! The users that can log in, with their passwords. No error message quotes a password.
 
-use super::hiding::without_words;
+use super::hiding::{Secret, without_secrets};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::borrow::Cow;
@@ -17,8 +17,7 @@ const EXPECTED: &str = "expected NAME:PASSWORD, as in orders:secret";
 #[derive(Default)]
 pub(crate) struct Users {
     passwords: BTreeMap<Arc<str>, String>,
-    /// All passwords, each also as it is escaped in other formats.
-    spellings: BTreeSet<String>,
+    secrets: Vec<Secret>,
     /// The user that was named first.
     first: Option<Arc<str>>,
 }
@@ -75,7 +74,7 @@ impl Users {
             _ => {}
         }
         self.first.get_or_insert_with(|| name.into());
-        self.spellings.extend(spellings(password));
+        self.secrets.push(Secret::new(password));
         self.passwords.insert(name.into(), password.to_owned());
         Ok(())
     }
@@ -100,35 +99,13 @@ impl Users {
     /// Replaces each password in a text that the user's program has written, also if it is escaped as in JAAS, JSON,
     /// XML or a URL.
     pub fn hidden_in<'a>(&self, text: &'a str) -> Cow<'a, str> {
-        without_words(text, self.spellings.iter().map(String::as_str))
+        without_secrets(text, &self.secrets)
     }
 
     /// Returns the length in bytes of the longest text that [`Users::hidden_in`] replaces.
     pub fn longest_spelling(&self) -> usize {
-        self.spellings.iter().map(String::len).max().unwrap_or(0)
+        self.secrets.iter().map(Secret::longest_spelling).max().unwrap_or(0)
     }
-}
-
-/// Returns the ways in which a program may print a password.
-fn spellings(password: &str) -> [String; 6] {
-    let mut ascii_json = String::new();
-    for unit in escaped(password).encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte) if byte.is_ascii() => ascii_json.push(byte.into()),
-            _ => ascii_json += &format!("\\u{unit:04x}"),
-        }
-    }
-    let mut url = String::new();
-    for byte in password.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            url.push(byte.into());
-        } else {
-            url += &format!("%{byte:02X}");
-        }
-    }
-    let xml = quick_xml::escape::escape(password).into_owned();
-    let single_quoted = password.replace('\\', "\\\\").replace('\'', "\\'");
-    [password.to_owned(), escaped(password), ascii_json, url, xml, single_quoted]
 }
 
 /// Returns a text as it is written between double quotes.
@@ -163,6 +140,18 @@ mod tests {
         {
             assert_eq!(users.hidden_in(&format!("({spelling})")), "([hidden])");
         }
+        let users = read(&["a:a&b/c d='é"], None).unwrap();
+        let spellings = [
+            r"a\u0026b\/c d='\u00E9",
+            "a%26b/c+d%3d%27%C3%A9",
+            r"a&b/c d\=\\\'\xc3\xa9",
+            "a&amp;b/c d=&#x27;é",
+            r#"a&b/c d='"'"'é"#,
+        ];
+        for spelling in spellings {
+            assert_eq!(users.hidden_in(&format!("({spelling})")), "([hidden])");
+        }
+        assert_eq!(users.hidden_in("a-b/c d='é"), "a-b/c d='é");
     }
 
     #[test]

@@ -60,11 +60,29 @@ fn last_in_each_topic<'a>(entries: &[&'a Entry]) -> Vec<&'a Entry> {
     last.into_values().collect()
 }
 
-/// Returns whether an id that was never fed names a result that later input updates.
-fn is_updated(one: &[&Entry], other: &[&Entry]) -> bool {
-    let times = one.iter().map(|entry| entry.at);
-    let is_spread = times.clone().max() > times.min().map(|first| first + TOGETHER);
-    !one.is_empty() && !other.is_empty() && (is_spread || one.len() != other.len())
+/// Returns whether the value of an output has the id of an input as one of its words.
+fn names_an_input(output: &Entry, records: &Records<'_>) -> bool {
+    let text = String::from_utf8_lossy(output.value.as_deref().unwrap_or_default());
+    let is_separator = |character: char| !character.is_alphanumeric() && !"-_.".contains(character);
+    text.split(is_separator).any(|word| records.inputs.contains_key(word))
+}
+
+/// Returns the ids that were never fed, and that name a result which later input updates.
+fn updated_ids<'a>([first, second]: [&Records<'a>; 2]) -> BTreeSet<&'a str> {
+    let mut updated = BTreeSet::new();
+    let mut are_events = true;
+    for id in first.outputs.keys().filter(|id| !first.inputs.contains_key(*id)) {
+        let one = committed(first.outputs_of(id));
+        let other = committed(second.outputs_of(id));
+        let times = one.iter().map(|entry| entry.at);
+        let is_spread = times.clone().max() > times.min().map(|earliest| earliest + TOGETHER);
+        if !one.is_empty() && !other.is_empty() && (is_spread || one.len() != other.len()) {
+            updated.insert(*id);
+            are_events &= one.len() == other.len() && one.iter().all(|entry| names_an_input(entry, first));
+        }
+    }
+    // A service that only gives its records other keys has an output for each, whatever the timing is.
+    if are_events { BTreeSet::new() } else { updated }
 }
 
 /// Adds the parts in which each of `some` differs from the most similar one of `others`.
@@ -95,10 +113,11 @@ pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Ba
             ));
         }
     }
+    let updated = updated_ids([&first, &second]);
     let mut pairs = BTreeMap::new();
     for id in first.outputs.keys().chain(second.outputs.keys()) {
         let mut runs = [&first, &second].map(|records| committed(records.outputs_of(id)));
-        let is_updated = !first.inputs.contains_key(id) && is_updated(&runs[0], &runs[1]);
+        let is_updated = updated.contains(id);
         if is_updated {
             runs = runs.map(|entries| last_in_each_topic(&entries));
         }

@@ -115,7 +115,10 @@ fn is_in_batch(all: &Offsets<'_>, entry: &Entry) -> bool {
 /// Returns whether a coordinator that lost its state at the time `at` may have caused a breach. It can make a group
 /// repeat what it had finished, and can abort or forget a transaction that had begun.
 fn was_in_progress(breach: &Breach, outputs: &[&Entry], at: Time) -> bool {
-    let is_unfinished = |entry: &&Entry| matches!(entry.state, State::Open | State::Aborted);
+    let is_unfinished = |entry: &&Entry| {
+        entry.replicated_at <= at
+            && (entry.state == State::Open || entry.state == State::Aborted && entry.at >= at)
+    };
     match breach {
         Breach::Missing { .. } => outputs.iter().any(is_unfinished),
         _ => outputs.iter().any(|entry| entry.at <= at) && outputs.iter().any(|entry| entry.at >= at),

@@ -28,6 +28,8 @@ pub(crate) struct Flow {
     pub superseded: u64,
     /// The number of ids that were never fed, and that are compared with a run without faults.
     pub derived: u64,
+    /// Whether such ids cannot be compared, because the service has not had the input of that run.
+    pub lacks_input: bool,
     /// The findings, in the order in which the records were written.
     pub findings: Vec<Finding>,
     /// The number of committed outputs whose id the input lacks.
@@ -86,6 +88,7 @@ impl Flow {
             arrived_in: expectation.outputs.iter().map(|topic| (*topic, 0)).collect(),
             superseded: 0,
             derived: 0,
+            lacks_input: false,
             findings: Vec::new(),
             unfed: 0,
             other_ids: Vec::new(),
@@ -111,7 +114,7 @@ impl Flow {
             return flow;
         }
         flow.compare_fed(&records, baseline, &service.positions);
-        flow.count_unfed(&records, baseline);
+        flow.count_unfed(&records, baseline, service);
         if let Some(baseline) = baseline {
             flow.compare_derived(&records, baseline, &service.positions);
         }
@@ -241,6 +244,7 @@ impl Flow {
         let has_all_input = records.count_inputs() == baseline.inputs
             && records.input.entries.iter().all(|entry| entry.removed_early.is_none());
         if !has_all_input {
+            self.lacks_input = baseline.by_id.keys().any(|id| !records.inputs.contains_key(&**id));
             return;
         }
         let is_finished = unfinished(records.input, positions).is_none();
@@ -255,10 +259,18 @@ impl Flow {
         }
     }
 
-    fn count_unfed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>) {
+    fn count_unfed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, service: &ServiceHistory) {
+        // Several inputs may share an output.
+        let mut other_ids = BTreeSet::new();
+        for topic in service.plan.inputs().iter().filter(|topic| **topic != self.expectation.input) {
+            let is_output = self.expectation.outputs.contains(topic);
+            let entries = service.observed.logs[topic].entries.iter().filter(|_| !is_output);
+            other_ids.extend(entries.filter_map(|entry| entry.id.as_deref()));
+        }
         for entry in records.output_logs.iter().flat_map(|log| &log.entries) {
             // A baseline judges every id, also one that the service has made itself.
-            let is_known = |id: &str| baseline.is_some() || records.inputs.contains_key(id);
+            let is_known =
+                |id: &str| baseline.is_some() || records.inputs.contains_key(id) || other_ids.contains(id);
             if !entry.is_committed() || entry.id.as_deref().is_some_and(is_known) {
                 continue;
             }

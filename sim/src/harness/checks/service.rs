@@ -118,6 +118,9 @@ fn without_violation(flow: &Flow, excused: u64, pending: u64) -> Check {
         Check::NotJudged(reason.clone())
     } else if flow.records == 0 {
         Check::NotJudged(format!("{} has no committed record with an id", flow.expectation.input))
+    } else if flow.lacks_input {
+        let input = flow.expectation.input;
+        Check::NotJudged(format!("the service could not read all that {input} has without faults"))
     } else if excused >= flow.records {
         Check::NotJudged("Kafka has broken a guarantee for every record".to_owned())
     } else if flow.arrived == 0 && flow.derived == 0 {
@@ -263,7 +266,10 @@ impl ServiceVerdict {
                 named(group)
             ));
         }
-        self.notes.push("--catch-up gives the service more time".to_owned());
+        // Without `--catch-up`, a service counts as stuck only after all its timeouts.
+        if history.plan.has_deadline || !matches!(history.ending, Some(Ending::Stuck { .. })) {
+            self.notes.push("--catch-up gives the service more time".to_owned());
+        }
     }
 
     /// Fails a run that is over, and that would otherwise pass with an expectation that it has not judged.

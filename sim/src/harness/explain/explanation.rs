@@ -51,7 +51,23 @@ impl Explanation {
         if failure.has_no_output && account.remark.is_some() {
             account.mistake = None;
         }
-        Some(Explanation::of_record(account, &traffic, cluster))
+        let mut explanation = Explanation::of_record(account, &traffic, cluster);
+        if failure.kind == Kind::Behind {
+            explanation.add_last_fatal_error(cluster);
+        }
+        Some(explanation)
+    }
+
+    /// Lists the last injected error that clients do not retry. It can stop a service that then sends no request.
+    fn add_last_fatal_error(&mut self, cluster: &ClusterHistory) {
+        let is_fatal =
+            |one: &&Incident| matches!(one.what, What::Refused { error, .. } if !error.is_retriable());
+        let Some(incident) = cluster.incidents.iter().rfind(is_fatal) else { return };
+        let event = Event::of_incident(incident, cluster);
+        if self.events.iter().all(|listed| listed.text != event.text) {
+            self.events.push(event);
+            self.events.shared_sort_by_key(|event| event.at);
+        }
     }
 
     /// Explains a failure that the application's reports show. Returns `None` without a complete recording.

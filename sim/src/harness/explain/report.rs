@@ -141,6 +141,9 @@ fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster
     if history.added_settings.iter().any(|(name, _)| name.ends_with("min.insync.replicas")) {
         clauses.push("min.insync.replicas=2".to_owned());
     }
+    if history.added_settings.iter().any(|(name, _)| name == "authorizer.class.name") {
+        clauses.push("with an authorizer".to_owned());
+    }
     if cluster.missed_faults > 0 {
         clauses.push(format!(
             "{} no matching request",

@@ -25,8 +25,8 @@ const KNOWS_LOADING: i16 = 2;
 pub(crate) struct Usage {
     /// The lowest version of each API that was used.
     apis: BTreeMap<ApiKey, i16>,
-    /// The topics of Produce requests.
-    written: BTreeSet<Topic>,
+    /// The topics of Produce requests, each with those that have been in the same request.
+    written: BTreeMap<Topic, BTreeSet<Topic>>,
     /// Whether a Produce request had `acks=0` or `acks=1`.
     has_weak_acks: bool,
 }
@@ -35,7 +35,9 @@ impl Usage {
     pub fn add(&mut self, request: Requested) {
         let lowest = self.apis.entry(request.api).or_insert(request.version);
         *lowest = request.version.min(*lowest);
-        self.written.extend(request.written);
+        for topic in &request.written {
+            self.written.entry(*topic).or_default().extend(&request.written);
+        }
         self.has_weak_acks |= request.acks.is_some_and(|acks| acks != Acks::All);
     }
 
@@ -80,7 +82,7 @@ impl<'a> Circumstances<'a> {
             timeouts: cluster.activity().timeouts,
             written: usage
                 .written
-                .iter()
+                .keys()
                 .filter_map(|topic| Some((*topic, cluster.replication(*topic)?)))
                 .collect(),
             has_authorizer: cluster.has_authorizer(),
@@ -112,7 +114,15 @@ impl<'a> Circumstances<'a> {
             "REQUEST_TIMED_OUT" => |topic| topic.replicas > 1,
             _ => return None,
         };
-        Some(self.written.iter().filter(|(_, topic)| allows_it(topic)).map(|(name, _)| *name).collect())
+        let mut allowed: Vec<Topic> =
+            self.written.iter().filter(|(_, topic)| allows_it(topic)).map(|(name, _)| *name).collect();
+        // All partitions of a request get an injected error.
+        for (name, _) in self.written.iter().filter(|(_, topic)| !allows_it(topic)) {
+            allowed.retain(|other| {
+                self.usage.written.get(name).is_none_or(|together| !together.contains(other))
+            });
+        }
+        Some(allowed)
     }
 
     /// Returns those of `errors` that this cluster can give for the clients' requests of an API.
@@ -261,6 +271,11 @@ impl Kind {
             }
             // Only a request with `acks=all` depends on the followers.
             Kind::Refuse(Produce, TOO_FEW_REPLICAS) | Kind::FailAfter(Produce, _) if usage.has_weak_acks => {
+                false
+            }
+            Kind::FailAfter(Produce, _)
+                if circumstances.written.iter().all(|(_, topic)| topic.replicas == 1) =>
+            {
                 false
             }
             Kind::Refuse(api, errors) | Kind::FailAfter(api, errors) => {

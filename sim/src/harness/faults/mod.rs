@@ -14,4 +14,4 @@ pub(crate) use chaos::Chaos;
 pub(crate) use generator::Generator;
 pub(super) use injector::Injector;
 pub(crate) use profile::Profile;
-pub(crate) use schedule::{Feed, Schedule};
+pub(crate) use schedule::{Feed, Schedule, Timing};

@@ -4,20 +4,28 @@ use super::chaos::Chaos;
 use super::profile::Profile;
 use super::{settings, steps};
 use crate::harness::history::Fault;
-use crate::harness::plan::{Plan, Setup, with_service};
+use crate::harness::plan::{Plan, Role, Setup, with_service};
 use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::parse::Parsed;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::{Kind, Step};
+use simulator::scenarios::step::{InstanceStep, Kind, Step};
 use simulator::scenarios::words::{Span, Table};
 use std::time::Duration;
 
 /// How long a short feed continues after the last fault. A consumer that commits automatically does so every 5 s, and
 /// a fault may wait for that request.
 const AFTER_LAST_FAULT: Micros = Micros(8_000_000);
+
+/// The shifted date differs from the usual one in its day, hour, minute and second, and by more than a run lasts. So
+/// every digit of a timestamp varies that can vary in a run.
+const DATE_SHIFT: Duration = Duration::from_secs(3 * 86_400 + 49_049);
+
+/// How far the instances of a shifted run fall behind. It is a third of the shortest session that brokers allow by
+/// default.
+const DELAY: Micros = Micros(2_000_000);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Schedule {
@@ -34,8 +42,31 @@ enum Faults {
     /// The seed chooses each fault during the run.
     Random(Chaos),
     Fixed(Vec<Fault>, Feed),
-    /// The run lacks even the faults of the user's file, and begins this much later than usual.
-    Removed(Duration),
+    /// The run lacks even the faults of the user's file.
+    Removed(Timing),
+}
+
+/// The timing of a run without faults.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Timing {
+    Usual,
+    /// The run has another date, and its instances fall behind once. That shows which outputs depend on a record's age,
+    /// and which ones a cache merges.
+    Shifted,
+}
+
+impl Timing {
+    /// Returns the steps that follow the start of the service.
+    fn steps(self, role: Role) -> Vec<Step> {
+        let (Timing::Shifted, Role::Service { instances }) = (self, role) else { return Vec::new() };
+        let mut steps = vec![steps::wait(steps::seconds(1))];
+        for instance in 1..=instances {
+            let pause =
+                InstanceStep { instance: Some(instance), span: Some(Span(DELAY)), ..InstanceStep::default() };
+            steps.push(Step::PauseInstance(pause));
+        }
+        steps::allowing_no_effect(steps)
+    }
 }
 
 /// How long a run with fixed faults is fed.
@@ -57,10 +88,9 @@ impl Schedule {
         }
     }
 
-    /// Returns the schedule of a run that has the feed and no fault at all. In virtual time its date is `later_by`
-    /// later than usual.
-    pub fn without_faults(later_by: Duration) -> Schedule {
-        Schedule { faults: Faults::Removed(later_by), settings_of: None, expires_on_exit: false }
+    /// Returns the schedule of a run that has the feed and no fault at all.
+    pub fn without_faults(timing: Timing) -> Schedule {
+        Schedule { faults: Faults::Removed(timing), settings_of: None, expires_on_exit: false }
     }
 
     /// Returns this schedule with exactly these faults.
@@ -77,7 +107,7 @@ impl Schedule {
     }
 
     pub fn later_by(&self) -> Duration {
-        if let Faults::Removed(later_by) = self.faults { later_by } else { Duration::ZERO }
+        if matches!(self.faults, Faults::Removed(Timing::Shifted)) { DATE_SHIFT } else { Duration::ZERO }
     }
 
     /// Returns the settings that the cluster gets in addition to the user's.
@@ -104,7 +134,10 @@ impl Schedule {
         setup.set.extend(self.added_settings(plan)?);
         let (faults, feed) = match &self.faults {
             Faults::Random(_) => return Ok(setup),
-            Faults::Removed(_) => return Ok(Setup { scenario: remove_faults(&setup.scenario), ..setup }),
+            Faults::Removed(timing) => {
+                let scenario = remove_faults(&setup.scenario, timing.steps(plan.service.role));
+                return Ok(Setup { scenario, ..setup });
+            }
             Faults::Fixed(faults, feed) => (faults, feed),
         };
         // Validation adds the settings of `--set` and the service's topics, which a saved file must have.
@@ -127,8 +160,9 @@ impl Schedule {
     }
 }
 
-/// Returns a scenario with the steps that set its cluster up or write records, and with its plain waits.
-fn remove_faults(parsed: &Parsed) -> Parsed {
+/// Returns a scenario with the steps that set its cluster up or write records, and with its plain waits. `added`
+/// follows its `service` step.
+fn remove_faults(parsed: &Parsed, added: Vec<Step>) -> Parsed {
     let mut scenario = Scenario::clone(&parsed.scenario);
     let mut has_started = false;
     scenario.steps.retain(|step| match step.bare() {
@@ -139,6 +173,9 @@ fn remove_faults(parsed: &Parsed) -> Parsed {
         Step::RunFor(_) => true,
         _ => step.kind() == Kind::Application || step.kind() == Kind::Operator && !has_started,
     });
+    let service = scenario.steps.iter().position(|step| matches!(step.bare(), Step::Service(_)));
+    let next = 1 + service.expect("a plan has a service");
+    scenario.steps.splice(next..next, added);
     Parsed::of("the scenario without faults", scenario)
 }
 

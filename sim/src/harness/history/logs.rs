@@ -29,6 +29,8 @@ pub(crate) struct Entry {
     /// The base offset and the CRC of the record's batch.
     pub batch: (Offset, u32),
     pub state: State,
+    /// When a high watermark has passed the record.
+    pub replicated_at: Time,
     /// When the record was committed or aborted. For an open one: when it was replicated.
     pub at: Time,
     pub timestamp: i64,

@@ -26,6 +26,8 @@ pub(super) struct Backlog {
     partitions: BTreeMap<TopicPartition, Partition>,
     /// When any partition has last advanced.
     pub advanced_at: Time,
+    /// When a fault has last kept the service from working.
+    pub hindered_at: Time,
 }
 
 #[derive(Default)]
@@ -38,6 +40,7 @@ struct Partition {
     waited: Micros,
     /// The last such time that has ended with an advance.
     last_wait: Micros,
+    advanced_at: Time,
 }
 
 /// The partition that has waited for the longest time.
@@ -134,6 +137,7 @@ impl Backlog {
     fn advance(&mut self, partition: TopicPartition, frontier: Offset, now: Time) {
         self.advanced_at = now;
         let own = self.partitions.get_mut(&partition).expect("the partition has had a record");
+        own.advanced_at = now;
         own.frontier = own.frontier.max(frontier.0);
         own.waiting = own.waiting.split_off(&Offset(own.frontier));
         if own.waited > Micros::ZERO {
@@ -158,10 +162,13 @@ impl Backlog {
         }
     }
 
-    /// Returns whether a partition is waiting for much longer than it did the last time. A service that writes or
-    /// commits at intervals therefore stalls only in its first interval.
+    /// Returns whether a partition has not advanced since the last fault, or is waiting for much longer than it did the
+    /// last time. A service that writes or commits at intervals is not stalled by those intervals.
     pub fn is_stalled(&self) -> bool {
-        self.partitions.values().any(|own| own.waited > SHORTEST_STALL.max(own.last_wait + own.last_wait))
+        self.partitions.values().filter(|own| !own.waiting.is_empty()).any(|own| {
+            own.advanced_at <= self.hindered_at
+                || own.waited > SHORTEST_STALL.max(own.last_wait + own.last_wait)
+        })
     }
 
     pub fn longest_stall(&self) -> Option<Stall> {

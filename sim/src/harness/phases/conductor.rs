@@ -154,13 +154,20 @@ impl Conductor {
         }
         let was_waiting = self.backlog.is_waiting();
         self.backlog.update(&self.service, cluster.observations(), &cluster.positions(&self.service), now);
-        let is_disturbed =
-            self.disturbed_at.is_some_and(|at| now < at + BACKOFF) || !supervision.are_all_running();
-        if was_waiting && self.backlog.is_waiting() && !is_disturbed && cluster.can_serve() {
+        let can_work = supervision.are_all_running() && cluster.can_serve();
+        if !can_work || self.disturbed_at == Some(now) {
+            self.backlog.hindered_at = now;
+        }
+        let is_backing_off = self.disturbed_at.is_some_and(|at| now < at + BACKOFF);
+        if was_waiting && self.backlog.is_waiting() && can_work && !is_backing_off {
             self.backlog.wait(elapsed);
         }
         let longest = longest_stall(&self.service, &activity.timeouts, self.clock);
         let stall = self.backlog.longest_stall().filter(|stall| stall.waited >= longest)?;
+        // A slow service may first work through all that it has fetched from its other partitions.
+        if !self.service.has_deadline && now < self.backlog.advanced_at + longest {
+            return None;
+        }
         // Crashes explain a stall better than the partition does.
         kept_crashing(activity.incidents, now - longest, CRASHES_IN_A_ROW).or(Some(Ending::Stuck {
             partition: stall.partition.to_string(),

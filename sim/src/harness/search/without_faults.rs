@@ -5,7 +5,7 @@ use crate::harness::checks::Judged;
 use crate::harness::checks::baseline::learn;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::service::why_incomplete;
-use crate::harness::faults::Schedule;
+use crate::harness::faults::{Schedule, Timing};
 use crate::harness::history::ServiceHistory;
 use crate::harness::history::baseline::{Baseline, Baselines};
 use crate::harness::plan::Plan;
@@ -13,12 +13,9 @@ use crate::harness::run::run;
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
 use std::sync::Mutex;
-use std::time::Duration;
 
-/// The seed of each run, and how much later than usual it begins. The second date differs from the first in its day,
-/// hour, minute and second, and by more than a run lasts. So every digit of a timestamp varies that can vary in a run.
-const RUNS: [(u64, Duration); 2] =
-    [(1_000_001, Duration::ZERO), (1_000_002, Duration::from_secs(3 * 86_400 + 49_049))];
+/// The seed and the timing of each run.
+const RUNS: [(u64, Timing); 2] = [(1_000_001, Timing::Usual), (1_000_002, Timing::Shifted)];
 
 /// What one run without faults has shown.
 struct Ran {
@@ -35,8 +32,8 @@ pub(super) struct WithoutFaults {
 
 /// Returns `None` if the run was cancelled.
 fn run_once(plan: &Plan, index: usize, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Ran>, Problem> {
-    let (seed, later_by) = RUNS[index];
-    let schedule = Schedule::without_faults(later_by);
+    let (seed, timing) = RUNS[index];
+    let schedule = Schedule::without_faults(timing);
     let Some(mut run) = run(plan, &schedule, seed, &Baselines::new(), is_cancelled)? else { return Ok(None) };
     let verdict = Judged::of(&run.history).verdict.service.expect("a plan has a service");
     let cluster = run.history.clusters.pop().expect("a run has a cluster");

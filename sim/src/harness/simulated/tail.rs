@@ -104,6 +104,7 @@ impl Tail {
                 place: (partition, record.offset),
                 batch: (header.base_offset, header.crc),
                 state: if is_transactional { State::Open } else { State::Committed },
+                replicated_at: at,
                 at,
                 timestamp: record.timestamp.0,
                 // A slice would keep the whole batch in memory after retention has deleted it.
@@ -169,6 +170,7 @@ mod tests {
             place: (partition, Offset(offset)),
             batch: (Offset(offset), 0),
             state: State::Open,
+            replicated_at: Time::ZERO,
             at: Time::ZERO,
             timestamp: 0,
             key: None,

@@ -223,6 +223,10 @@ fn a_fault_without_effect_is_reported_as_not_tested() {
             assert!(ran.output.lines().last().unwrap().contains("not tested"), "{}", ran.output);
             let report = std::fs::read_to_string(folder.join("new/report.xml")).unwrap();
             assert!(report.contains(r#"skipped="1""#), "{report}");
+            // The report of the earlier search must not outlast a search that is refused.
+            trial(folder, "", &["test", "--junit", "new/report.xml", "--for", "ever"]).has(2, &[]);
+            let report = std::fs::read_to_string(folder.join("new/report.xml")).unwrap();
+            assert!(report.contains(r#"errors="1""#), "{report}");
         },
         &|folder| {
             let ran = tested(folder, ("right", "at-least-once"), NEVER, &["--fail-on", "no-fault"]);
@@ -280,6 +284,7 @@ fn bad_input_is_refused_before_anything_runs() {
         ("test --feed a --aborted 10 --era 0.10.2 -- true", "has no transactions"),
         ("test --feed a --samples none.txt -- true", "none.txt"),
         ("test --feed a --junit kills.json/report.xml -- true", "cannot be written"),
+        (r#"test --feed a --feed b --record-id json:n --value {"n":{number}} -- true"#, "the same ids"),
         ("test --feed a --without kill_instances -- true", "did you mean `kill_instance`"),
         ("test --feed a --fail-on exits -- true", "did you mean `exit`"),
         ("test --feed a -- ./no-such-program", "`./no-such-program` cannot be started"),

@@ -121,7 +121,7 @@ impl Run {
     pub fn appends(mut self, (topic, partition): (&str, i32), state: State, records: &str) -> Run {
         let partition = TopicPartition::new(topic, partition);
         for record in records.split_whitespace() {
-            self.now = self.now + Micros(1_000_000);
+            self.now += Micros(1_000_000);
             let at = self.now;
             let (id, value) = record.split_once('=').unwrap_or((record, ""));
             let log = self.log(topic);
@@ -134,6 +134,7 @@ impl Run {
                 place: (partition, offset),
                 batch: (offset, 0),
                 state,
+                replicated_at: at,
                 at,
                 timestamp: at.millis() as i64,
                 key: Some(Bytes::from(id.to_owned())),

@@ -114,6 +114,12 @@ fn a_service_that_transforms_wrongly_fails() {
             "the field `n` is null, and 4 without faults",
         ),
         (
+            "gives its records other keys, and loses one",
+            Run::of(SAME).beside(["x=a x=b x=c x=d"; 2]).writes("x=a x=c x=d"),
+            Kind::Lost,
+            "x lacks some of the 4 outputs",
+        ),
+        (
             "counts a record twice",
             Run::of(SAME).beside(counts).writes("sum=2 sum=5"),
             Kind::Differs,
@@ -175,6 +181,12 @@ fn a_run_that_shows_nothing_is_not_judged() {
     without_memory.observed().was_memory_full = true;
     assert_failures(vec![
         ("writes nothing in order", Run::of(IN_ORDER), Kind::NotJudged, "no record has reached invoices"),
+        (
+            "counts an input that has expired",
+            Run::of(SAME).beside(["sum=1 sum=4", "sum=4"]).removes(0, Removal::Deletion).writes("sum=3"),
+            Kind::NotJudged,
+            "could not read all that orders has",
+        ),
         ("fills Trial's memory", without_memory, Kind::NotJudged, "raise `--memory`"),
         (
             "is slower than Trial can wait for",
