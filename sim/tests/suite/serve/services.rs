@@ -219,8 +219,8 @@ fn a_fault_without_effect_is_reported_as_not_tested() {
     together(&[
         &|folder| {
             let ran = tested(folder, ("right", "at-least-once"), NEVER, &["--junit", "new/report.xml"]);
-            ran.has(0, &[]);
-            assert!(ran.output.lines().last().unwrap().contains("not tested"), "{}", ran.output);
+            ran.has(0, &["1 seed ok; NOT TESTED: none of the file's faults took effect"]);
+
             let report = std::fs::read_to_string(folder.join("new/report.xml")).unwrap();
             assert!(report.contains(r#"skipped="1""#), "{report}");
             // The report of the earlier search must not outlast a search that is refused.
