@@ -95,7 +95,9 @@ impl ServiceFailure {
             _ => sentence(first, flow),
         };
         if count > 1 {
-            message += &format!(" (and {})", counted(count - 1, "more record", "more records"));
+            let (one, many) =
+                if first.input.is_some() { ("more record", "more records") } else { ("more id", "more ids") };
+            message += &format!(" (and {})", counted(count - 1, one, many));
         }
         Some(ServiceFailure {
             expectation: Some(flow.expectation.to_string()),

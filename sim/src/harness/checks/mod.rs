@@ -26,4 +26,5 @@ mod verdict;
 
 pub(crate) use baseline::named;
 pub(crate) use outcome::{Failure, Judged, Outcome, Unjudged};
+pub(crate) use parts::excerpts;
 pub(crate) use verdict::Verdict;

@@ -165,18 +165,32 @@ pub(super) fn first_difference(got: &Output, wanted: &Output) -> String {
     };
     let mut names = got.parts.iter().chain(&wanted.parts).map(|(name, _)| name);
     let name = names.find(|name| text_in(got, name) != text_in(wanted, name)).expect("the outputs differ");
-    let texts = [text_in(got, name), text_in(wanted, name)];
+    let [got, wanted] = excerpts([text_in(got, name), text_in(wanted, name)], LONGEST_QUOTE)
+        .map(|text| text.unwrap_or_else(|| "absent".to_owned()));
+    format!("{} is {got}, and {wanted} without faults", abbreviated(name, LONGEST_QUOTE))
+}
+
+/// Shortens two texts to `longest` characters, so that both still show where they first differ.
+pub(crate) fn excerpts(texts: [Option<String>; 2], longest: usize) -> [Option<String>; 2] {
     let equal = match &texts {
         [Some(one), Some(other)] => one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count(),
         _ => 0,
     };
-    let skipped = if equal > LONGEST_QUOTE - CONTEXT { equal - CONTEXT } else { 0 };
-    let [got, wanted] = texts.map(|text| match text {
-        None => "absent".to_owned(),
-        Some(text) => {
-            let rest: String = text.chars().skip(skipped).take(LONGEST_QUOTE + 1).collect();
-            format!("{}{}", if skipped > 0 { "…" } else { "" }, abbreviated(&rest, LONGEST_QUOTE))
-        }
-    });
-    format!("{} is {got}, and {wanted} without faults", abbreviated(name, LONGEST_QUOTE))
+    let skipped = if equal + CONTEXT > longest { equal - CONTEXT } else { 0 };
+    texts.map(|text| {
+        let rest: String = text?.chars().skip(skipped).take(longest + 1).collect();
+        Some(format!("{}{}", if skipped > 0 { "…" } else { "" }, abbreviated(&rest, longest)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::excerpts;
+
+    #[test]
+    fn excerpts_show_a_late_difference() {
+        let [one, other] = excerpts(["1", "2"].map(|end| Some("x".repeat(500) + end)), 60);
+        assert_eq!(one.unwrap(), format!("…{}1", "x".repeat(20)));
+        assert!(other.unwrap().ends_with('2'));
+    }
 }

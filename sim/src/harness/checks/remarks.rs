@@ -184,8 +184,10 @@ impl Remarks<'_> {
     fn of_sigterm(&mut self) {
         let mut kills =
             self.cluster.incidents.iter().filter(|incident| incident.what == What::KilledAfterGrace);
-        let Some(instance) = kills.next().and_then(|first| first.instance) else { return };
-        let mut message = format!("{instance} was killed, because it had not exited 10 s after SIGTERM");
+        let Some(&Incident { instance: Some(instance), at, .. }) = kills.next() else { return };
+        let time = in_seconds(at.since(Time::ZERO));
+        let mut message =
+            format!("{instance} was killed at {time}, because it had not exited 10 s after SIGTERM");
         let more = kills.count() as u64;
         if more > 0 {
             message += &format!(" (and {})", counted(more, "more such kill", "more such kills"));

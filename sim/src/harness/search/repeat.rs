@@ -1,5 +1,6 @@
 //! Compares two runs of one seed in virtual time, and names their first difference.
 
+use crate::harness::checks::excerpts;
 use crate::harness::checks::{Judged, Outcome};
 use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::run::Run;
@@ -88,8 +89,9 @@ fn in_output(runs: [&Run; 2], instance: InstanceId) -> Option<String> {
         lines.map(|line| String::from_utf8_lossy(&line).into_owned())
     });
     let (index, lines) = first_difference(lines, String::eq)?;
-    let quoted = |line: String| format!("`{}`", abbreviated(line.trim(), LONGEST_QUOTE));
-    let [one, other] = lines.map(|line| line.map_or("missing".to_owned(), quoted));
+    let trimmed = lines.map(|line| line.map(|line| line.trim().to_owned()));
+    let [one, other] = excerpts(trimmed, LONGEST_QUOTE)
+        .map(|line| line.map_or("missing".to_owned(), |line| format!("`{line}`")));
     Some(format!("line {} of the output of {instance} is {one}, and then {other}", index + 1))
 }
 
