@@ -334,3 +334,20 @@ fn the_exit_code_shows_the_command_and_bad_arguments() {
         assert!(output.status.code() == Some(code) && text.contains(message), "{arguments:?}: {text}");
     }
 }
+
+#[test]
+fn a_broker_closes_a_connection_that_stays_idle() {
+    let server = Server::start(&["--set", "broker-0.connections.max.idle.ms=2000"]);
+    let mut client = server.client(0, "idle");
+    assert!(client.is_served());
+    assert!(client.receive().is_none());
+}
+
+#[test]
+fn skipped_time_makes_no_connection_idle() {
+    let server = Server::start(&[]);
+    let mut client = server.client(0, "idle");
+    assert!(client.is_served());
+    server.steps(r#"[{"skip": "11m"}, {"run_for": "1s"}]"#);
+    assert!(client.is_served());
+}
