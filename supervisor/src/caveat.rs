@@ -2,10 +2,19 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
-/// Something that may prevent an exact repeat of a run. Threads are named as in `java (C2 CompilerThre)`.
+/// A server that the supervisor has not started.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
+pub enum Server {
+    /// It is reached over TCP or UDP.
+    Internet(SocketAddr),
+    /// It has a Unix socket with this name. A name in the abstract namespace begins with `@`.
+    Unix(String),
+}
+
+/// How a run differs from an exact repeat, or from a run in real time. A thread is given by its description.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Caveat {
     /// A thread has slept in a system call that the supervisor does not handle, and so in real time.
     Unhandled {
@@ -14,31 +23,41 @@ pub enum Caveat {
         /// The name of the call.
         call: String,
     },
-    /// A system call was answered with ENOSYS.
-    Refused(String),
+    /// The supervisor has answered a system call with an error.
+    Refused {
+        /// The name of the call.
+        call: String,
+        /// The name of the error.
+        error: String,
+    },
     /// This thread has computed for a long time, and was interrupted.
     Spins(String),
     /// This thread was running when the threads had not all waited for a very long time.
     NeverIdle(String),
-    /// A program has sent something to a server that the supervisor has not started. It has no address if it is
-    /// reached through a Unix socket.
-    Outside(Option<SocketAddr>),
+    /// A program has reached this server.
+    Outside(Server),
+    /// A program has tried to reach this server, although the run is isolated.
+    Isolated(Server),
     /// The memory of this thread cannot be read, so its system calls run in real time.
     Unreadable(String),
     /// The system does not allow switching off address space layout randomization.
     RandomAddresses,
     /// The system does not allow a PID namespace.
     RealProcessIds,
-    /// A program has bound a UDP socket. Its port is a real one, which may vary or be taken by another run.
+    /// A program has created a file in this temporary directory, and the system does not allow a mount namespace.
+    SharedDirectory(PathBuf),
+    /// A program has used System V IPC or a message queue, and the system does not allow an IPC namespace.
+    SharedIpc,
+    /// A program has bound a UDP socket. Its port is a real one, which may vary.
     RealUdp,
-    /// A program has read this file of procfs, whose content changes.
-    Procfs(String),
 }
 
-impl Caveat {
-    /// Returns whether most programs repeat in spite of this, so that it is worth mentioning only if one does not.
-    pub fn is_minor(&self) -> bool {
-        matches!(self, Caveat::RealProcessIds | Caveat::RealUdp | Caveat::Procfs(_))
+impl fmt::Display for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Server::Internet(address) => write!(f, "the server at {address}"),
+            Server::Unix(name) => write!(f, "the server at the Unix socket {name}"),
+        }
     }
 }
 
@@ -51,20 +70,16 @@ impl fmt::Display for Caveat {
                     "{thread} waits in the system call {call}, which is not handled and so runs in real time"
                 )
             }
-            Caveat::Refused(call) => {
-                write!(f, "the system call {call} is not handled, and fails with ENOSYS")
+            Caveat::Refused { call, error } => {
+                write!(f, "virtual time refuses the system call {call} with {error}")
             }
-            Caveat::Spins(thread) => {
-                write!(f, "{thread} spins or computes for seconds, and is interrupted")
-            }
+            Caveat::Spins(thread) => write!(f, "{thread} spins or computes for seconds, and is interrupted"),
             Caveat::NeverIdle(thread) => {
                 write!(f, "{thread} keeps making system calls, and the program never waits")
             }
-            Caveat::Outside(Some(address)) => {
-                write!(f, "the program talks to {address}, which runs in real time")
-            }
-            Caveat::Outside(None) => {
-                write!(f, "the program talks to a server on a Unix socket, which runs in real time")
+            Caveat::Outside(server) => write!(f, "the program uses {server}, which runs in real time"),
+            Caveat::Isolated(server) => {
+                write!(f, "the run is isolated, so the program cannot reach {server}")
             }
             Caveat::Unreadable(thread) => {
                 write!(f, "the memory of {thread} cannot be read, so it runs in real time")
@@ -75,10 +90,20 @@ impl fmt::Display for Caveat {
             Caveat::RealProcessIds => {
                 write!(f, "process ids vary, because this system refuses a PID namespace")
             }
+            Caveat::SharedDirectory(path) => write!(
+                f,
+                "the program's files in {} can collide with those of other instances and runs, because this system \
+                 refuses a mount namespace",
+                path.display()
+            ),
+            Caveat::SharedIpc => write!(
+                f,
+                "the program's System V shared memory, semaphores and message queues can collide with others and stay \
+                 behind, because this system refuses an IPC namespace"
+            ),
             Caveat::RealUdp => {
                 write!(f, "the program binds a UDP port, which it shares with the whole machine")
             }
-            Caveat::Procfs(path) => write!(f, "the program reads {path}, whose content varies"),
         }
     }
 }

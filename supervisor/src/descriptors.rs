@@ -1,32 +1,22 @@
 //! What the supervisor knows about the programs' descriptors, and its own copies of those that a thread may wait for.
-//!
-//! A program sends a copy over a Unix socket, because containers often refuse `pidfd_getfd`. The copy is kept until
-//! the program closes its descriptor.
+//! A copy is kept until the program closes its descriptor.
 
-use crate::Supervisor;
-use crate::calls::Failed;
-use crate::exec::{Caller, SCRATCH};
-use crate::state::Thread;
-use crate::tracee::{Gone, Tracee};
+use crate::clocks::Clock;
+use crate::raw::FdNumber;
+use crate::state::FileId;
+use crate::tracee::Tracee;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
 use std::cell::{Cell, OnceCell};
-use std::io::{self, IoSliceMut};
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
-use std::os::linux::net::SocketAddrExt;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
-use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::rc::Rc;
 use std::sync::{LazyLock, PoisonError, RwLock};
 
 /// Locked for writing while any supervisor starts a process. That process briefly has all descriptors of this one, so
 /// closing one then would take effect at an unknown time.
 pub static STARTING: RwLock<()> = RwLock::new(());
-
-/// The number of descriptors that copies leave free, so that procfs can still be read.
-const RESERVE: u64 = 64;
 
 /// The soft and hard limit of open files that this process had at first. The first use raises the soft one, because
 /// this process needs copies of the descriptors of all programs.
@@ -82,42 +72,70 @@ pub fn poll(all: &mut [libc::pollfd], micros: u64) -> usize {
 /// A descriptor of a program.
 pub struct Descriptor {
     pub kind: Kind,
-    copy: OnceCell<Fd>,
+    pub copy: OnceCell<Fd>,
 }
 
 pub enum Kind {
-    /// A file, directory or device that never makes a call wait, with its device and inode.
-    File((u64, u64)),
+    /// A file, directory or device that never makes a call wait.
+    File(FileId),
     /// `/dev/random` or `/dev/urandom`.
     Random,
     /// A file of procfs, with its path.
     Procfs(String),
+    /// A pipe or a FIFO.
+    Pipe,
     Socket {
         inode: u64,
+        /// Whether it leads to a server outside the run that answers, once that is known.
         is_outside: OnceCell<bool>,
     },
     /// An eventfd in place of a signalfd with this set of signals.
     Signals(Cell<u64>),
-    /// A pipe, an eventfd, an epoll instance, a terminal or the like.
+    /// An eventfd in place of a timerfd with this clock.
+    Timer(Clock),
+    /// An eventfd, an epoll instance, a terminal or the like.
     Other,
 }
 
+/// The major number of `/dev/null`, `/dev/random` and their like.
+const MEMORY_DEVICES: u32 = 1;
+
+/// The minor numbers of `/dev/random` and `/dev/urandom`.
+const RANDOM_DEVICES: [u32; 2] = [8, 9];
+
 impl Kind {
-    fn of(tracee: Tracee, fd: i32) -> Option<Kind> {
-        let link = format!("/proc/{}/fd/{fd}", tracee.0);
-        let known = std::fs::metadata(&link).ok()?;
-        let (kind, device) = (known.file_type(), (libc::major(known.rdev()), libc::minor(known.rdev())));
+    pub fn of(tracee: Tracee, fd: FdNumber) -> Option<Kind> {
+        let link = tracee.in_procfs(format_args!("fd/{}", fd.0));
+        let known = link.metadata().ok()?;
+        let kind = known.file_type();
+        if kind.is_socket() {
+            return Some(Kind::Socket { inode: known.ino(), is_outside: OnceCell::new() });
+        }
+        if kind.is_fifo() {
+            return Some(Kind::Pipe);
+        }
+        if kind.is_char_device() && libc::major(known.rdev()) != MEMORY_DEVICES {
+            return Some(Kind::Other);
+        }
+        if kind.is_char_device() && RANDOM_DEVICES.contains(&libc::minor(known.rdev())) {
+            return Some(Kind::Random);
+        }
         // An eventfd and its like have no size, as the files of procfs do.
-        let path =
-            (known.len() == 0 && known.blocks() == 0).then(|| std::fs::read_link(&link).ok()).flatten();
-        Some(match path.as_ref().and_then(|path| path.to_str()) {
-            Some(path) if path.starts_with("anon_inode:") || path.starts_with("pidfd:") => Kind::Other,
-            Some(path) if path.starts_with("/proc/") && kind.is_file() => Kind::Procfs(path.to_owned()),
-            _ if kind.is_socket() => Kind::Socket { inode: known.ino(), is_outside: OnceCell::new() },
-            _ if kind.is_char_device() && matches!(device, (1, 8 | 9)) => Kind::Random,
-            _ if kind.is_fifo() || kind.is_char_device() && device.0 != 1 => Kind::Other,
-            _ => Kind::File((known.dev(), known.ino())),
-        })
+        if known.len() == 0 && known.blocks() == 0 {
+            let path = link.read_link().ok()?.to_string_lossy().into_owned();
+            if path.starts_with("anon_inode:") || path.starts_with("pidfd:") {
+                return Some(Kind::Other);
+            }
+            if path.starts_with("/proc/") && kind.is_file() {
+                return Some(Kind::Procfs(path));
+            }
+        }
+        Some(Kind::File(FileId::of(&known)))
+    }
+
+    /// Returns whether only the supervisor knows what the descriptor stands for, so that it must follow its copies.
+    pub fn is_emulated(&self) -> bool {
+        matches!(self, Kind::Signals(_) | Kind::Timer(_))
     }
 }
 
@@ -126,9 +144,13 @@ impl Descriptor {
         Rc::new(Descriptor { kind, copy: copy.into() })
     }
 
-    /// Returns the supervisor's copy, which [`Supervisor::copied_descriptor`] has fetched.
+    /// Returns the supervisor's copy, which [`crate::Supervisor::copied_descriptor`] has fetched.
     pub fn fd(&self) -> &Fd {
         self.copy.get().expect("the descriptor has been copied")
+    }
+
+    pub fn is_blocking(&self) -> bool {
+        !self.flags().contains(OFlag::O_NONBLOCK)
     }
 
     pub fn polled(&self, events: i16) -> libc::pollfd {
@@ -146,6 +168,9 @@ impl Descriptor {
     /// Runs `action` while the descriptor is in non-blocking mode, for the program too.
     pub fn without_waiting<T>(&self, action: impl FnOnce() -> T) -> T {
         let flags = self.flags();
+        if flags.contains(OFlag::O_NONBLOCK) {
+            return action();
+        }
         fcntl(self.fd(), FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK)).ok();
         let result = action();
         fcntl(self.fd(), FcntlArg::F_SETFL(flags)).ok();
@@ -164,103 +189,5 @@ impl Descriptor {
         if count > 0 {
             self.add_to_counter(count);
         }
-    }
-}
-
-/// The socket on which the supervisor receives copies.
-pub struct Mailbox {
-    socket: UnixDatagram,
-    name: Vec<u8>,
-    /// The content of a valid message. Any process of this machine can send to the socket.
-    secret: u64,
-}
-
-impl Mailbox {
-    pub fn new(name: &str) -> io::Result<Mailbox> {
-        let socket = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name)?)?;
-        Ok(Mailbox { socket, name: name.into(), secret: crate::network::real_random() })
-    }
-
-    /// Writes the arguments of a `sendmsg` that sends `fd` here. Returns the address of the `msghdr`.
-    fn write_message(&self, tracee: Tracee, fd: i32) -> Result<u64, Errno> {
-        let (header, vector, data, control, address) =
-            (SCRATCH, SCRATCH + 56, SCRATCH + 72, SCRATCH + 80, SCRATCH + 104);
-        let name = [&(libc::AF_UNIX as u16).to_ne_bytes()[..], &[0], &self.name].concat();
-        let rights = libc::SOL_SOCKET as u64 | (libc::SCM_RIGHTS as u64) << 32;
-        tracee.put_words(
-            header,
-            [
-                address,
-                name.len() as u64,
-                vector,
-                1,
-                control,
-                24,
-                0,
-                data,
-                8,
-                self.secret,
-                20,
-                rights,
-                fd as u64,
-            ],
-        )?;
-        tracee.write(address, &name).map(|()| header)
-    }
-
-    fn receive(&self) -> Option<Fd> {
-        loop {
-            let (mut secret, mut control) = ([0; 8], nix::cmsg_space!(i32));
-            let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_CMSG_CLOEXEC;
-            let mut data = [IoSliceMut::new(&mut secret)];
-            let message =
-                recvmsg::<()>(self.socket.as_raw_fd(), &mut data, Some(&mut control), flags).ok()?;
-            let received =
-                message.cmsgs().into_iter().flatten().flat_map(|one| {
-                    if let ControlMessageOwned::ScmRights(all) = one { all } else { Vec::new() }
-                });
-            // SAFETY: the kernel has just created these descriptors, and nothing else owns them.
-            let mut all: Vec<Fd> = received.map(|fd| unsafe { OwnedFd::from_raw_fd(fd) }.into()).collect();
-            if secret == self.secret.to_ne_bytes() {
-                return all.pop().filter(|fd| fd.raw() as u64 + RESERVE < FILE_LIMITS[1]);
-            }
-        }
-    }
-}
-
-fn send(caller: &mut Caller<'_>, message: u64) -> Result<(), Gone> {
-    let socket = caller
-        .call(libc::SYS_socket, &[libc::AF_UNIX as u64, (libc::SOCK_DGRAM | libc::SOCK_CLOEXEC) as u64])?;
-    caller.call(libc::SYS_sendmsg, &[socket as u64, message, libc::MSG_DONTWAIT as u64])?;
-    caller.call(libc::SYS_close, &[socket as u64]).map(drop)
-}
-
-impl Supervisor {
-    /// Returns what is known about a descriptor of a thread's process.
-    pub(crate) fn descriptor(&mut self, thread: &Thread, fd: u64) -> Result<Rc<Descriptor>, Failed> {
-        let (all, fd) = (&mut self.process_of(thread).descriptors, fd as i32);
-        if let Some(known) = all.get(&fd) {
-            return Ok(Rc::clone(known));
-        }
-        let kind = Kind::of(thread.tracee, fd).ok_or(Failed::LeftToKernel)?;
-        Ok(Rc::clone(all.entry(fd).or_insert(Rc::new(Descriptor { kind, copy: OnceCell::new() }))))
-    }
-
-    /// Like [`Supervisor::descriptor`], with a copy. The thread must have stopped before its call.
-    pub(crate) fn copied_descriptor(&mut self, thread: &Thread, fd: u64) -> Result<Rc<Descriptor>, Failed> {
-        let descriptor = self.descriptor(thread, fd)?;
-        if descriptor.copy.get().is_none() {
-            let message = self.mailbox.write_message(thread.tracee, fd as i32)?;
-            self.before_call(thread, |caller| send(caller, message))?;
-            // One of the two processes may have too many open files.
-            descriptor.copy.set(self.mailbox.receive().ok_or(Failed::LeftToKernel)?).ok();
-        }
-        Ok(descriptor)
-    }
-
-    /// Returns a copy of a descriptor of a thread that is at the end of its call.
-    pub(crate) fn copy_after_call(&mut self, thread: &Thread, fd: i32) -> Result<Option<Fd>, Gone> {
-        let Ok(message) = self.mailbox.write_message(thread.tracee, fd) else { return Ok(None) };
-        self.after_call(thread, |caller| send(caller, message)).map(|()| self.mailbox.receive())
     }
 }

@@ -1,27 +1,54 @@
 //! The seccomp filter, which stops a thread before each call that the supervisor handles.
 
 use crate::arch;
-use crate::calls::{Call, all_calls};
-use seccompiler::SeccompCmpArgLen::Dword;
-use seccompiler::SeccompCmpOp::{Eq, MaskedEq};
-use seccompiler::{BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
+use crate::calls::{Call, FCNTL_COMMANDS, IOCTL_REQUESTS};
+use crate::raw::RawCall;
+use crate::trace::OBSERVED_CALLS;
+use seccompiler::SeccompCmpArgLen::{Dword, Qword};
+use seccompiler::SeccompCmpOp::{Eq, MaskedEq, Ne};
+use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
+use std::collections::BTreeMap;
 
-/// Returns the filter.
-pub fn program() -> Result<BpfProgram, seccompiler::BackendError> {
-    let rule = |index, operator, value| {
-        SeccompRule::new(vec![SeccompCondition::new(index, Dword, operator, value)?])
-    };
-    let unless_flag = |index, flag: i32| rule(index, MaskedEq(flag as u64), 0);
-    let rules_of = |call| match call {
-        // A call that cannot wait, and changes nothing that the supervisor keeps track of, needs no stop.
-        Call::RecvFrom => vec![unless_flag(3, libc::MSG_DONTWAIT)],
-        Call::RecvMsg => vec![unless_flag(2, libc::MSG_DONTWAIT)],
-        Call::Fcntl => [libc::F_SETLKW, libc::F_OFD_SETLKW].map(|command| rule(1, Eq, command as u64)).into(),
-        Call::Prctl => vec![rule(0, Eq, libc::PR_SET_DUMPABLE as u64)],
-        _ => Vec::new(),
-    };
-    let rules =
-        all_calls().map(|(number, call)| Ok((number, rules_of(call).into_iter().collect::<Result<_, _>>()?)));
-    let rules = rules.collect::<Result<_, seccompiler::BackendError>>()?;
+/// No system call has a higher number.
+const HIGHEST_NUMBER: i64 = 511;
+
+/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows.
+pub fn program(is_traced: bool) -> Result<BpfProgram, BackendError> {
+    // A call without rules always stops.
+    let mut rules = BTreeMap::new();
+    for number in 0..=HIGHEST_NUMBER {
+        let is_observed = is_traced && OBSERVED_CALLS.contains(&number);
+        if is_observed || Call::of(RawCall::new(number, &[])).is_some() {
+            rules.insert(number, Vec::new());
+        }
+    }
+    for (number, conditions) in conditional_stops()? {
+        let any: Result<_, _> =
+            conditions.into_iter().map(|condition| SeccompRule::new(vec![condition])).collect();
+        rules.insert(number, any?);
+    }
     SeccompFilter::new(rules, SeccompAction::Allow, SeccompAction::Trace(0), arch::SECCOMP)?.try_into()
+}
+
+/// Returns the calls that stop only if one of some conditions holds. Otherwise they cannot wait, and change nothing
+/// that the supervisor keeps track of.
+fn conditional_stops() -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError> {
+    let is = |argument, value: u32| SeccompCondition::new(argument, Dword, Eq, value.into());
+    let lacks = |argument, flag: i32| SeccompCondition::new(argument, Dword, MaskedEq(flag as u64), 0);
+    let asks_for_sender = SeccompCondition::new(4, Qword, Ne, 0)?;
+    let mut all = vec![
+        (libc::SYS_recvfrom, vec![lacks(3, libc::MSG_DONTWAIT)?, asks_for_sender]),
+        (libc::SYS_recvmsg, vec![lacks(2, libc::MSG_DONTWAIT)?]),
+        (
+            libc::SYS_fcntl,
+            FCNTL_COMMANDS.iter().map(|command| is(1, *command as u32)).collect::<Result<_, _>>()?,
+        ),
+        (libc::SYS_ioctl, IOCTL_REQUESTS.iter().map(|request| is(1, *request)).collect::<Result<_, _>>()?),
+        (libc::SYS_prctl, vec![is(0, libc::PR_SET_DUMPABLE as u32)?]),
+    ];
+    if arch::TRAP_COUNTER.is_none() {
+        let executable = libc::PROT_EXEC as u64;
+        all.push((libc::SYS_mmap, vec![SeccompCondition::new(2, Dword, MaskedEq(executable), executable)?]));
+    }
+    Ok(all)
 }

@@ -1,47 +1,64 @@
-//! Runs unmodified programs in virtual time, repeatably from a seed. It works on Linux with x86-64, without root.
+//! Runs unmodified programs in virtual time, repeatably from a seed. It works on Linux with x86-64 or arm64, without
+//! root.
 //!
 //! A seccomp filter stops a thread before each system call that may wait, or whose result may differ between runs. The
 //! [`Supervisor`] keeps the thread stopped with ptrace until the call can finish, so no call sleeps in the kernel. One
 //! thread runs at a time. When all wait, the clock jumps to the earliest deadline.
 //!
-//! The programs share a loopback network of their own, in which the supervisor's owner can listen too. Files are real.
-//! This is not a sandbox: a program can do whatever its user can.
+//! The programs have a loopback network of their own, in which the supervisor's owner can listen too. Each container
+//! has its own ports and temporary files. Other files are real. This is not a sandbox: a program can do whatever its
+//! user can.
 //!
 //! This package is a part of the `trial` command, and is not covered by its compatibility promise.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod arch;
 mod calls;
 mod caveat;
+mod clock_page;
+mod clocks;
 mod descriptors;
 mod exec;
+mod file_times;
 mod filter;
+mod injection;
+mod launch;
+mod leftovers;
 mod lifecycle;
+mod mailbox;
+mod memory;
 mod network;
 mod pace;
 mod pinning;
+mod random;
+mod raw;
 mod scheduler;
 mod signals;
 mod spawn;
 mod stalls;
 mod state;
+mod steps;
+mod temporary;
 mod timers;
+mod trace;
 mod tracee;
+mod turns;
+mod waiter;
 mod watchdog;
 
-pub use caveat::Caveat;
+pub use caveat::{Caveat, Server};
 pub use network::ConnectionId;
-pub use state::GroupId;
+pub use state::{ContainerId, GroupId};
+pub use trace::{Difference, first_difference};
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 use state::{Group, Process, ProcessId, Thread};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::marker::PhantomData;
+use std::path::{Path, PathBuf};
 
 /// Virtual microseconds since the supervisor was created.
 pub type Time = u64;
@@ -54,10 +71,25 @@ const NEVER: Time = Time::MAX;
 pub struct Config {
     /// The seed of the order of threads, of their stalls, and of all random bytes.
     pub seed: u64,
-    /// The date at time 0, in seconds since 1970. It must be after the year 2000.
+    /// The date at time 0, in seconds since 1970. It must be in 1971 or later.
     pub date: u64,
     /// Whether threads and whole groups are sometimes late, as on a busy machine.
     pub has_stalls: bool,
+    /// Whether connections to servers outside the run are refused.
+    pub is_isolated: bool,
+}
+
+/// Where a supervisor keeps the files of a run.
+#[derive(Debug)]
+pub struct Files {
+    /// A new directory in the user's temporary directory. It gets the programs' temporary files, and the caller removes
+    /// it after the run.
+    pub directory: PathBuf,
+    /// The name under which the programs see that directory, if the system allows it. Unlike the real name, it can be
+    /// the same in runs that take place at once.
+    pub alias: OsString,
+    /// The file to which the system calls are written, for [`first_difference`].
+    pub trace: Option<File>,
 }
 
 /// A program to start.
@@ -69,6 +101,8 @@ pub struct Command {
     pub environment: BTreeMap<OsString, OsString>,
     /// The file for standard output and standard error. Standard input is empty.
     pub output: File,
+    /// The container, in which no other group may be running.
+    pub container: ContainerId,
 }
 
 /// How a process has ended.
@@ -96,6 +130,8 @@ pub enum Event {
     Received(ConnectionId, Vec<u8>),
     /// The program has closed a connection, at least for sending.
     Closed(ConnectionId),
+    /// A process has reached this server for the first time, and the server is not a part of the run.
+    Outside(Server),
     /// A group has written these bytes to its output. Of a long write, only the beginning is reported.
     Printed(GroupId, Vec<u8>),
     /// A group, or one of its threads, is late: a group from now on, and a thread until now. Short stalls are not
@@ -123,17 +159,20 @@ pub struct Supervisor {
     threads: Vec<Box<Thread>>,
     processes: BTreeMap<ProcessId, Process>,
     groups: BTreeMap<GroupId, Group>,
-    /// The number of groups and processes so far.
+    /// The number of groups, processes and threads so far.
     created: u32,
     /// The real ids of all processes so far.
     pids: BTreeSet<i32>,
     scheduler: scheduler::Scheduler,
     timers: timers::Timers,
     network: network::Network,
-    file_times: calls::FileTimes,
-    mailbox: descriptors::Mailbox,
-    waiter: tracee::Waiter,
+    file_times: file_times::FileTimes,
+    temporary: temporary::Temporary,
+    leftovers: leftovers::Leftovers,
+    mailbox: mailbox::Mailbox,
+    waiter: waiter::Waiter,
     spawner: spawn::Spawner,
+    trace: Option<trace::Trace>,
     events: VecDeque<Event>,
     caveats: BTreeSet<Caveat>,
     _pin: pinning::Pin,
@@ -146,10 +185,13 @@ impl Supervisor {
     ///
     /// # Errors
     /// If the system lacks something that the supervisor needs.
-    pub fn new(config: Config) -> io::Result<Supervisor> {
+    pub fn new(config: Config, files: Files) -> io::Result<Supervisor> {
         // The watchdog's thread starts first, so that it is not tied to the processor.
-        let waiter = tracee::Waiter::new()?;
-        let network = network::Network::new();
+        let mut waiter = waiter::Waiter::new()?;
+        let network = network::Network::new()?;
+        let trace = trace::Trace::new(files.trace);
+        let spawner = spawn::Spawner::new(&mut waiter, &files.directory, trace.is_some())?;
+        let temporary = temporary::Temporary::new(&files.directory, &files.alias, spawner.has_namespaces)?;
         Ok(Supervisor {
             config,
             now: 0,
@@ -158,13 +200,16 @@ impl Supervisor {
             groups: BTreeMap::new(),
             created: 0,
             pids: BTreeSet::new(),
-            scheduler: scheduler::Scheduler::new(stream(config.seed, 0)),
+            scheduler: scheduler::Scheduler::default(),
             timers: timers::Timers::default(),
-            mailbox: descriptors::Mailbox::new(&network.name("mailbox"))?,
+            mailbox: mailbox::Mailbox::new(&network.name("mailbox"))?,
             network,
-            file_times: calls::FileTimes::new(),
+            file_times: file_times::FileTimes::new(),
+            leftovers: leftovers::Leftovers::new(temporary.shared()),
+            temporary,
             waiter,
-            spawner: spawn::Spawner::new()?,
+            spawner,
+            trace,
             events: VecDeque::new(),
             caveats: BTreeSet::new(),
             _pin: pinning::Pin::new(),
@@ -177,17 +222,15 @@ impl Supervisor {
         self.now
     }
 
-    /// Returns what has happened so far that may prevent an exact repeat.
+    /// Returns how the run has differed so far from an exact repeat, or from one in real time.
     pub fn caveats(&self) -> impl Iterator<Item = &Caveat> {
         self.caveats.iter()
     }
-}
 
-/// Returns one of the independent random sequences of a seed.
-fn stream(seed: u64, number: u32) -> ChaCha8Rng {
-    let mut random = ChaCha8Rng::seed_from_u64(seed);
-    random.set_stream(number.into());
-    random
+    /// Returns the path at which the programs see [`Files::directory`], if it has its alias.
+    pub fn alias_of_directory(&self) -> Option<&Path> {
+        self.temporary.alias()
+    }
 }
 
 /// Checks that programs can run under a supervisor here, by running a shell that does nothing.
@@ -195,17 +238,23 @@ fn stream(seed: u64, number: u32) -> ChaCha8Rng {
 /// # Errors
 /// Why they cannot.
 pub fn check() -> io::Result<()> {
+    let directory = tempfile::Builder::new().prefix("trial-").tempdir()?;
+    let files = Files { directory: directory.path().to_owned(), alias: "trial-check".into(), trace: None };
     let attempt = || {
-        let mut supervisor = Supervisor::new(Config { seed: 0, date: 1 << 30, has_stalls: false })?;
-        let (words, output) = (["/bin/sh", "-c", ":"].map(Into::into).into(), File::create("/dev/null")?);
-        let group = supervisor.spawn(Command { words, environment: BTreeMap::new(), output })?;
+        let config = Config { seed: 0, date: 1 << 30, has_stalls: false, is_isolated: true };
+        let mut supervisor = Supervisor::new(config, files)?;
+        let group = supervisor.spawn(Command {
+            words: ["/bin/sh", "-c", ":"].map(Into::into).into(),
+            environment: BTreeMap::new(),
+            output: File::create("/dev/null")?,
+            container: ContainerId(0),
+        })?;
         match supervisor.run(1_000_000) {
             Some(event) if event == Event::Exited(group, Exit::Code(0)) => Ok(()),
             other => Err(io::Error::other(format!("a traced shell did not exit as it should: {other:?}"))),
         }
     };
-    std::thread::Builder::new()
-        .spawn(attempt)?
-        .join()
-        .map_err(|_| io::Error::other("the check has panicked"))?
+    // The calling thread may have child processes.
+    let thread = std::thread::Builder::new().spawn(attempt)?;
+    thread.join().map_err(|_| io::Error::other("the check has panicked"))?
 }

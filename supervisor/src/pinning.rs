@@ -18,23 +18,23 @@ impl Pin {
     /// Ties the calling thread to a processor with the fewest supervisors, of any process. A place is held by a socket
     /// with its name, so it is free again however its process ends.
     pub fn new() -> Pin {
-        let take = |(place, cpu): (usize, usize)| {
-            let name = SocketAddr::from_abstract_name(format!("supervisor-place-{cpu}-{place}")).ok()?;
-            Some((UnixDatagram::bind_addr(&name).ok()?, cpu))
-        };
-        let pin = || {
-            let (allowed, mut only) = (sched_getaffinity(THIS_THREAD).ok()?, CpuSet::new());
-            let cpus = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu).unwrap_or(false));
-            let (socket, cpu) = (0..MOST_PLACES)
-                .flat_map(|place| cpus.clone().map(move |cpu| (place, cpu)))
-                .find_map(take)?;
-            only.set(cpu)
-                .and_then(|()| sched_setaffinity(THIS_THREAD, &only))
-                .ok()
-                .map(|()| (socket, allowed))
-        };
-        Pin(pin())
+        Pin(take_place())
     }
+}
+
+fn take_place() -> Option<(UnixDatagram, CpuSet)> {
+    let allowed = sched_getaffinity(THIS_THREAD).ok()?;
+    for place in 0..MOST_PLACES {
+        for cpu in (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu).unwrap_or(false)) {
+            let name = SocketAddr::from_abstract_name(format!("supervisor-place-{cpu}-{place}")).ok()?;
+            let Ok(socket) = UnixDatagram::bind_addr(&name) else { continue };
+            let mut only = CpuSet::new();
+            only.set(cpu).ok()?;
+            sched_setaffinity(THIS_THREAD, &only).ok()?;
+            return Some((socket, allowed));
+        }
+    }
+    None
 }
 
 impl Drop for Pin {

@@ -1,8 +1,7 @@
 //! Makes threads and groups late. Computation takes no virtual time, so without this no program would ever be slow.
 
 use crate::Time;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::RngCore;
+use crate::random::Random;
 
 const MILLISECOND: Time = 1000;
 const SECOND: Time = 1_000_000;
@@ -24,16 +23,19 @@ const SLACK: Time = 25 * MILLISECOND;
 /// The number of timeouts in a row from which a thread gets [`SLACK`].
 const TIMEOUTS_BEFORE_SLACK: u32 = 3;
 
-/// Returns a random number below `bound`.
-pub fn below(random: &mut ChaCha8Rng, bound: u64) -> u64 {
-    ((u128::from(random.next_u64()) * u128::from(bound)) >> 64) as u64
+/// Returns how late a thread wakes from its next wait.
+pub fn thread_delay(random: &mut Random) -> Time {
+    let draw = random.word();
+    match THREAD_DELAYS.iter().find(|(_, one_in)| draw < u64::MAX / one_in) {
+        Some((most, _)) => random.below(*most),
+        None => 0,
+    }
 }
 
-/// Returns how late a thread wakes from its next wait.
-pub fn thread_delay(random: &mut ChaCha8Rng) -> Time {
-    let draw = u64::from(random.next_u32());
-    let most = THREAD_DELAYS.iter().find(|(_, one_in)| draw < (1 << 32) / one_in);
-    most.map_or(0, |(most, _)| below(random, *most))
+/// Returns for how long a thread that can run lets others go first: mostly for a few calls, and rarely for hundreds.
+pub fn handicap(random: &mut Random) -> Time {
+    let bound = 4 << random.below(8);
+    random.below(bound)
 }
 
 /// Returns when a wait from `now` to `deadline` ends, if the thread's last `timeouts` waits have timed out.
@@ -46,14 +48,14 @@ pub fn with_slack(now: Time, deadline: Time, timeouts: u32) -> Time {
 }
 
 /// Returns the time until the next stall of a group.
-pub fn group_interval(random: &mut ChaCha8Rng) -> Time {
-    SECOND + below(random, GROUP_INTERVAL)
+pub fn group_interval(random: &mut Random) -> Time {
+    SECOND + random.below(GROUP_INTERVAL)
 }
 
 /// Returns how long a group stalls, as in a pause of its garbage collector.
-pub fn group_stall(random: &mut ChaCha8Rng) -> Time {
-    let most = if below(random, 8) == 0 { 8 * SECOND } else { SECOND };
-    below(random, most)
+pub fn group_stall(random: &mut Random) -> Time {
+    let most = if random.below(8) == 0 { 8 * SECOND } else { SECOND };
+    random.below(most)
 }
 
 /// Returns how long a thread that computes without a system call is kept from running after its `interruptions`. At

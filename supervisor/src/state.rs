@@ -1,15 +1,21 @@
 //! The groups, processes and threads of a run.
 
 use crate::arch::Registers;
-use crate::calls::FutexWait;
+use crate::clock_page::ClockPage;
 use crate::descriptors::Descriptor;
+use crate::launch::Init;
 use crate::pace::Pace;
-use crate::spawn::Init;
+use crate::random::{Random, Seed};
+use crate::raw::{Address, FdNumber};
 use crate::tracee::{Tracee, field};
 use crate::{Exit, NEVER, Time};
-use rand_chacha::ChaCha8Rng;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+
+/// A place with ports and temporary files of its own, in which one group runs after another.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct ContainerId(pub u32);
 
 /// A started command with all its descendants.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -19,18 +25,50 @@ pub struct GroupId(pub(crate) u32);
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ProcessId(pub u32);
 
+/// The device and the inode of a file.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct FileId {
+    pub device: u64,
+    pub inode: u64,
+}
+
+impl FileId {
+    pub fn of(metadata: &std::fs::Metadata) -> FileId {
+        use std::os::unix::fs::MetadataExt;
+        FileId { device: metadata.dev(), inode: metadata.ino() }
+    }
+}
+
+/// The virtual time for which a thread or a process has run or polled. The clones of a value count together.
+#[derive(Clone, Default)]
+pub struct CpuTime(Rc<Cell<Time>>);
+
+impl CpuTime {
+    pub fn get(&self) -> Time {
+        self.0.get()
+    }
+
+    fn add(&self, span: Time) {
+        self.0.set(self.0.get() + span);
+    }
+}
+
 pub struct Group {
-    /// The process that was started, and how it has ended.
-    pub first: ProcessId,
+    pub container: ContainerId,
+    /// The process that was started, unless the group is being killed.
+    pub first: Option<ProcessId>,
+    /// How that process has ended.
     pub exit: Option<Exit>,
     /// The first process of the group's PID namespace, if it has one.
     pub init: Option<Init>,
-    /// The device and inode of the group's output.
-    pub output: (u64, u64),
+    pub output: FileId,
     pub is_paused: bool,
     pub is_terminating: bool,
+    /// Whether a process has asked the kernel for signals about its descriptors, such as SIGIO.
+    pub has_signal_driven_io: bool,
+    pub timing: Random,
     /// The end of the group's current stall, and the start of its next.
-    pub stalled_until: Time,
+    pub stalled_until: Option<Time>,
     pub next_stall: Time,
 }
 
@@ -41,40 +79,54 @@ pub struct Process {
     /// The process id that the process itself sees.
     pub own_id: i32,
     pub parent: Option<ProcessId>,
+    pub seed: Seed,
+    /// The number of processes that it has started.
+    pub children: u32,
+    pub entropy: Random,
+    pub timing: Random,
+    pub cpu: CpuTime,
     /// What is known about the descriptors that the process has used since it has opened them.
-    pub descriptors: BTreeMap<i32, Rc<Descriptor>>,
-    pub entropy: ChaCha8Rng,
+    pub descriptors: BTreeMap<FdNumber, Rc<Descriptor>>,
     /// Whether a signal may be pending that no thread blocks.
     pub has_new_signal: bool,
     /// Whether a signal may be pending that all threads block.
     pub has_blocked_signal: bool,
     /// Whether the process has received SIGSTOP, and no SIGCONT since.
     pub is_stopped: bool,
-    /// The signal that has stopped it, until its parent has been told.
-    pub unreported_stop: Option<i32>,
+    /// The last such change, until the parent has been told.
+    pub unreported: Option<JobChange>,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum JobChange {
+    Stopped { signal: i32 },
+    Continued,
 }
 
 pub struct Thread {
+    /// The same in every run, and unique in it.
+    pub number: u32,
     pub tracee: Tracee,
     /// The thread id that the process itself sees.
     pub own_id: i32,
     pub process: ProcessId,
     pub group: GroupId,
+    pub container: ContainerId,
     /// The first thread of its process.
     pub leader: Tracee,
-    /// The registers at the start of the current call.
-    pub registers: Registers,
+    pub page: Rc<ClockPage>,
+    pub cpu: CpuTime,
+    pub cpu_of_process: CpuTime,
+    pub call: CallState,
     pub next: Next,
     /// When the thread can run, or when its wait times out.
     pub wake_at: Time,
+    /// For how long after that time it lets other threads go first.
+    pub handicap: Time,
     /// Whether its process is stopped, or its group paused or stalled.
     pub is_held: bool,
-    /// The time at which the current call times out. It is computed when the call is first handled.
-    pub deadline: Option<Time>,
     /// How late the thread is when its current wait ends.
     pub delay: Time,
-    /// The bytes that the current call has transferred so far.
-    pub transferred: usize,
     /// The number of calls in a row that have found nothing to do and have not waited.
     pub spins: u64,
     /// The number of waits in a row that have timed out.
@@ -84,14 +136,31 @@ pub struct Thread {
     pub pace: Pace,
 }
 
+/// The system call before which a thread has last stopped.
+#[derive(Default)]
+pub struct CallState {
+    /// The registers at its start.
+    pub registers: Registers,
+    /// The time at which it times out. It is computed when the call is first handled.
+    pub deadline: Option<Time>,
+    /// The bytes that it has transferred so far.
+    pub transferred: usize,
+    /// The reading end of the FIFO that it is opening, which the supervisor holds meanwhile.
+    pub fifo: Option<Rc<Descriptor>>,
+}
+
 /// What happens when a stopped thread runs next.
 pub enum Next {
-    /// It continues from where it is, and receives this signal unless that is 0.
-    Continue(i32),
-    /// The kernel executes the call at which the thread has stopped.
+    /// It continues from where it is, such as the end of a call that the supervisor has executed.
+    Continue,
+    /// It receives this signal.
+    Receive(i32),
+    /// The kernel executes the call before which the thread has stopped.
     Execute,
     /// That call is skipped, and has this result.
     Return(i64),
+    /// That call is made again, after the handlers of pending signals.
+    Restart,
     Wait(Wait),
     /// The thread sleeps in a call that is not handled, and is not stopped.
     Loose,
@@ -101,7 +170,7 @@ pub enum Next {
 pub enum Wait {
     /// Only its deadline. After an interruption, the remaining time is written to this address unless it is null.
     Sleep {
-        remaining: u64,
+        remaining: Address,
     },
     Futex(FutexWait),
     /// Any of these events of descriptors. Then the call is handled again, as it is at the deadline unless it has a
@@ -115,66 +184,90 @@ pub enum Wait {
     Signal {
         mask: Option<u64>,
     },
-    /// The end of a process, or a new signal. Then the call is handled again.
+    /// The end of a process, a new signal, or a new reader of a FIFO. Then the call is handled again.
     Change,
+    /// A record lock of this process. The call is handled again at the deadline.
+    Lock {
+        holder: ProcessId,
+    },
     /// Nothing: the call is handled again at the deadline.
     Retry,
     /// The child of `vfork` has executed a program or has ended.
     Vfork(ProcessId),
 }
 
-impl Thread {
-    /// Returns a thread that can run at `now`. `status` is its file of that name in procfs.
-    pub fn new((tracee, status): (Tracee, &str), (id, process): (ProcessId, &Process), now: Time) -> Thread {
-        Thread {
-            tracee,
-            own_id: own_id(tracee, status),
-            process: id,
-            group: process.group,
-            leader: process.leader,
-            registers: Registers::default(),
-            next: Next::Continue(0),
-            wake_at: now,
-            is_held: false,
-            deadline: None,
-            delay: 0,
-            transferred: 0,
-            spins: 0,
-            timeouts: 0,
-            interruptions: 0,
-            pace: Pace::default(),
-        }
-    }
+/// A thread's wait for a futex.
+pub struct FutexWait {
+    pub address: Address,
+    pub is_private: bool,
+    /// The value that the futex had.
+    pub value: u32,
+    /// The wake-ups that concern the thread. `None` if it waits for a lock with priority inheritance.
+    pub bits: Option<u32>,
+    /// When the wait began. Every call takes time, so no two waits have the same.
+    pub since: Time,
+}
 
-    /// Ends the thread's wait. It runs after its delay, and then does `next`. Without one, its call is handled again.
-    pub fn wake(&mut self, next: Option<Next>, now: Time) {
-        self.next = next.unwrap_or(Next::Wait(Wait::Retry));
-        (self.wake_at, self.timeouts) = (self.wake_at.min(now + self.delay), 0);
+impl FutexWait {
+    pub fn is_lock(&self) -> bool {
+        self.bits.is_none()
     }
+}
 
-    /// Returns the time at which the current call times out. `timeout` computes it when it is first needed.
-    pub fn deadline_or<E>(
-        &mut self,
-        timeout: impl FnOnce(&Thread) -> Result<Option<Time>, E>,
-    ) -> Result<Time, E> {
-        if self.deadline.is_none() {
-            self.deadline = Some(timeout(self)?.unwrap_or(NEVER));
-        }
-        Ok(self.deadline.unwrap_or(NEVER))
-    }
-
-    /// Returns the names of the program and of the thread, for a message.
-    pub fn name(&self) -> String {
-        let [program, own] =
-            [self.leader, self.tracee].map(|tracee| tracee.procfs(&format!("task/{}/comm", tracee.0)));
-        match (program.trim_end(), own.trim_end()) {
-            (program, own) if program == own => format!("a thread of `{program}`"),
-            (program, own) => format!("the thread `{own}` of `{program}`"),
+impl Wait {
+    /// Returns the signals that are blocked during the wait, if they are not those of the thread.
+    pub fn mask(&self) -> Option<u64> {
+        match self {
+            Wait::Signal { mask } | Wait::Descriptors { mask, .. } => *mask,
+            _ => None,
         }
     }
 }
 
-/// Returns the id that a thread has in its own PID namespace.
+impl Thread {
+    /// Ends the thread's wait. It runs after its delay, and then does `next`.
+    pub fn wake(&mut self, next: Next, now: Time) {
+        assert!(matches!(self.next, Next::Wait(_)), "only a thread that waits is woken");
+        self.next = next;
+        self.wake_at = self.wake_at.min(now + self.delay);
+        self.timeouts = 0;
+    }
+
+    /// Ends the thread's wait, so that its call is handled again.
+    pub fn retry(&mut self, now: Time) {
+        self.wake(Next::Wait(Wait::Retry), now);
+    }
+
+    /// Returns the time at which the current call times out.
+    pub fn deadline(&self) -> Time {
+        self.call.deadline.unwrap_or(NEVER)
+    }
+
+    /// Returns the memory in the program for the arguments of the calls that the supervisor makes there.
+    pub fn scratch(&self) -> Address {
+        self.page.scratch()
+    }
+
+    pub fn add_cpu_time(&self, span: Time) {
+        self.cpu.add(span);
+        self.cpu_of_process.add(span);
+    }
+
+    /// Returns the names of the program and of the thread, for a message.
+    pub fn name(&self) -> String {
+        let name_of =
+            |tracee: Tracee| tracee.procfs(&format!("task/{}/comm", tracee.0)).trim_end().to_owned();
+        let program = name_of(self.leader);
+        let own = name_of(self.tracee);
+        if program == own {
+            format!("a thread of `{program}`")
+        } else {
+            format!("the thread `{own}` of `{program}`")
+        }
+    }
+}
+
+/// Returns the id that a thread has in its own PID namespace. `status` is its file of that name in procfs.
 pub fn own_id(tracee: Tracee, status: &str) -> i32 {
     field(status, "NSpid").and_then(|id| id.parse().ok()).unwrap_or(tracee.0)
 }

@@ -1,6 +1,7 @@
 //! Interrupts a thread that does not come back to the supervisor: one that sleeps in the kernel, or that spins.
 
-use crate::tracee::Tracee;
+use crate::pace::cpu_time_of_process;
+use crate::tracee::{SignalInfo, Tracee};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64};
@@ -29,6 +30,8 @@ pub enum Finding {
 struct Shared {
     /// The thread that runs, or 0.
     thread: AtomicI32,
+    /// The first thread of its process.
+    leader: AtomicI32,
     /// Counts the times that a thread was resumed.
     turn: AtomicU64,
     is_suspect: AtomicBool,
@@ -51,7 +54,8 @@ impl Watchdog {
     }
 
     /// Notes that `tracee` runs from now on. `is_suspect` says whether it has been interrupted before.
-    pub fn begin(&self, tracee: Tracee, is_suspect: bool) {
+    pub fn begin(&self, tracee: Tracee, leader: Tracee, is_suspect: bool) {
+        self.shared.leader.store(leader.0, Relaxed);
         self.shared.turn.store(self.shared.turn.load(Relaxed) + 1, Relaxed);
         self.shared.is_suspect.store(is_suspect, Relaxed);
         self.shared.thread.store(tracee.0, Relaxed);
@@ -79,37 +83,48 @@ impl Drop for Watchdog {
     }
 }
 
-/// Returns whether a SIGSTOP with this `si_code` and `si_pid` comes from a watchdog. In a PID namespace, the sender
-/// has no id.
-pub fn has_sent((code, sender): (i32, i32)) -> bool {
-    code == libc::SI_TKILL && [0, std::process::id() as i32].contains(&sender)
+/// Returns whether a SIGSTOP comes from a watchdog. In a PID namespace, the sender has no id.
+pub fn has_sent(signal: &SignalInfo) -> bool {
+    signal.code == libc::SI_TKILL && [0, std::process::id() as i32].contains(&signal.source)
 }
 
-pub fn cpu_time(tracee: Tracee) -> Duration {
-    // The 14th and 15th fields are the times in user and kernel mode, in hundredths of a second.
-    let stat = tracee.procfs(&format!("task/{}/stat", tracee.0));
-    let times = stat.rsplit_once(") ").into_iter().flat_map(|(_, fields)| fields.split(' ').skip(11).take(2));
-    Duration::from_millis(10 * times.filter_map(|time| time.parse::<u64>().ok()).sum::<u64>())
+/// What the watchdog has seen of one turn.
+#[derive(Default)]
+struct Watched {
+    turn: u64,
+    /// The CPU time of the thread's process when it was first examined.
+    cpu_before: Option<Duration>,
+    sleeps_since: Option<Instant>,
+}
+
+impl Watched {
+    fn examine(&mut self, shared: &Shared, tracee: Tracee) -> Option<Finding> {
+        let limit = |usual| if shared.is_suspect.load(Relaxed) { SHORT_LIMIT } else { usual };
+        // A thread that only waits for a processor has another state, so a busy machine does not make it sleep.
+        if tracee.state() != Some('S') {
+            self.sleeps_since = None;
+        } else if self.sleeps_since.get_or_insert_with(Instant::now).elapsed() >= limit(LONGEST_SLEEP) {
+            return Some(Finding::Sleeps);
+        }
+        let cpu = cpu_time_of_process(Tracee(shared.leader.load(Relaxed)));
+        let used = cpu.saturating_sub(*self.cpu_before.get_or_insert(cpu));
+        (used >= limit(MOST_CPU)).then_some(Finding::Spins)
+    }
 }
 
 fn watch(shared: &Shared) {
-    // The turn that was seen last, its thread's CPU time when it was first examined, and since when it sleeps.
-    let (mut seen, mut cpu_before, mut sleeps_since) = (0, None, None);
+    let mut watched = Watched::default();
     while !shared.is_over.load(Relaxed) {
         std::thread::park_timeout(INTERVALS[usize::from(shared.interrupted.load(Relaxed) > 0)]);
-        let (turn, tracee) = (shared.turn.load(Relaxed), Tracee(shared.thread.load(Relaxed)));
-        if std::mem::replace(&mut seen, turn) != turn || tracee.0 == 0 {
-            (cpu_before, sleeps_since) = (None, None);
+        let turn = shared.turn.load(Relaxed);
+        let tracee = Tracee(shared.thread.load(Relaxed));
+        if watched.turn != turn || tracee.0 == 0 {
+            watched = Watched { turn, ..Watched::default() };
             continue;
         }
-        let limit = |usual| if shared.is_suspect.load(Relaxed) { SHORT_LIMIT } else { usual };
-        let cpu = cpu_time(tracee);
-        let spins = cpu.saturating_sub(*cpu_before.get_or_insert(cpu)) >= limit(MOST_CPU);
-        sleeps_since = (tracee.state() == Some('S')).then(|| sleeps_since.unwrap_or_else(Instant::now));
-        let sleeps = sleeps_since.is_some_and(|since| since.elapsed() >= limit(LONGEST_SLEEP));
-        if (spins || sleeps) && shared.turn.load(Relaxed) == turn && shared.interrupted.load(Relaxed) != turn
-        {
-            shared.was_sleeping.store(sleeps, Relaxed);
+        let Some(finding) = watched.examine(shared, tracee) else { continue };
+        if shared.turn.load(Relaxed) == turn && shared.interrupted.load(Relaxed) != turn {
+            shared.was_sleeping.store(finding == Finding::Sleeps, Relaxed);
             shared.interrupted.store(turn, Relaxed);
             // SAFETY: the call has no pointers. The thread ran a moment ago, so its id has not been reused.
             unsafe { libc::syscall(libc::SYS_tkill, tracee.0, libc::SIGSTOP) };

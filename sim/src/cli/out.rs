@@ -8,7 +8,7 @@ use simulator::scenarios::validate::ValidScenario;
 use simulator::search::explore::found::is_stream;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 /// The writer for the program's standard output and standard error.
 pub struct Out {
@@ -17,7 +17,7 @@ pub struct Out {
     gone: bool,
     lost: Option<Error>,
     /// The text of both streams, if it is collected instead of written.
-    captured: Option<Mutex<String>>,
+    captured: Option<Arc<Mutex<String>>>,
 }
 
 impl Out {
@@ -28,11 +28,16 @@ impl Out {
 
     /// Creates a writer that collects the text of both streams for [`Out::into_text`].
     pub(crate) fn captured() -> Out {
-        Out { captured: Some(Mutex::default()), ..Out::new(When::Never) }
+        Out { captured: Some(Arc::default()), ..Out::new(When::Never) }
     }
 
     pub(crate) fn into_text(self) -> String {
-        self.captured.and_then(|text| text.into_inner().ok()).unwrap_or_default()
+        self.captured.as_ref().and_then(|text| text.lock().ok()).map(|text| text.clone()).unwrap_or_default()
+    }
+
+    /// Returns a second writer, with which another thread can print to standard error.
+    pub(crate) fn for_warnings(&self) -> Out {
+        Out { captured: self.captured.clone(), ..Out::new(self.color) }
     }
 
     /// Collects `text` if this writer does that. Returns whether it does.

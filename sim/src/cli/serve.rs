@@ -6,13 +6,13 @@ use super::new::quoted;
 use super::options::{self, Settings, Which};
 use super::out::Out;
 use super::security::{SecurityOptions, command_words};
-use super::served::{Cluster, without_secret};
+use super::served::{Cluster, DATE_IN_REAL_TIME, without_secret};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::harness::checks::Verdict;
 use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::history::ClusterHistory;
-use crate::harness::plan::{ServicePlan, Setup, with_service};
+use crate::harness::plan::{ServicePlan, Setup, date_of, with_service};
 use crate::harness::serve::Serving;
 use crate::harness::server::{Event, Stopped};
 use crate::host::Clock;
@@ -332,6 +332,9 @@ impl Serve {
         setup.seed = seed_of(&ready, self.which.seed.or_else(|| self.chaos.map(|_| random_seed())));
         setup.record_id = self.record_id.clone().or(setup.record_id);
         setup.fail_on.extend(self.fail_on.findings());
+        if date_of(&ready)?.is_some() {
+            out.warnings(&[DATE_IN_REAL_TIME.to_owned()]);
+        }
         Ok((setup, ready))
     }
 }

@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+pub(super) const DATE_IN_REAL_TIME: &str = "warning: `date` in the `service` step has no effect in real time";
+
 /// The help for a `--set` argument that would apply to nothing.
 const ONLY_BROKERS: &str = "`--set` does not reach real clients or later topics. Use the brokers' name of a topic \
     setting, such as `log.retention.ms`, or name a broker, as in `broker-0.NAME`";

@@ -3,7 +3,7 @@
 use super::connection::Connection;
 use super::message::Message;
 use super::security::Listener;
-use crate::host::{Clock, ConnectionId, Host};
+use crate::host::{Clock, ConnectionId, Date, Host};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -44,11 +44,11 @@ fn takes_frames(id: ConnectionId, connection: &Connection, host: &dyn Host) -> b
 impl Brokers {
     /// # Errors
     /// The reason why the connection is refused.
-    pub fn open(&mut self, id: ConnectionId, listener: Arc<Listener>) -> Result<(), String> {
+    pub fn open(&mut self, id: ConnectionId, listener: Arc<Listener>, date: Date) -> Result<(), String> {
         if self.connections.len() >= MOST_CONNECTIONS {
             return Err(format!("the server already has {MOST_CONNECTIONS} connections"));
         }
-        let earlier = self.connections.insert(id, Connection::new(listener));
+        let earlier = self.connections.insert(id, Connection::new(listener, date));
         assert!(earlier.is_none(), "a host uses the id {id} once");
         Ok(())
     }

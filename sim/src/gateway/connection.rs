@@ -1,6 +1,7 @@
 //! One connection to a broker, without I/O: turns a client's bytes into frames, and responses into bytes.
 
 use super::security::Listener;
+use crate::host::Date;
 use bytes::{Buf, Bytes, BytesMut};
 use rustls::ServerConnection;
 use std::collections::VecDeque;
@@ -16,6 +17,8 @@ const SMALL_FRAME: usize = 16 << 10;
 
 pub(super) struct Connection {
     listener: Arc<Listener>,
+    /// The date that the client saw when it connected, by which both sides judge certificates.
+    opened: Date,
     tls: Option<Box<ServerConnection>>,
     /// Whether the client has sent a `close_notify` alert.
     has_client_ended_tls: bool,
@@ -27,15 +30,15 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub fn new(listener: Arc<Listener>) -> Connection {
-        let tls = listener.tls.clone().map(|config| {
-            let mut tls = ServerConnection::new(config).expect("the configuration is valid");
+    pub fn new(listener: Arc<Listener>, date: Date) -> Connection {
+        let tls = listener.accept_tls(date).map(|mut tls| {
             tls.set_buffer_limit(None);
             Box::new(tls)
         });
         Connection {
             is_before_login: listener.protocol.has_sasl,
             listener,
+            opened: date,
             tls,
             has_client_ended_tls: false,
             buffer: BytesMut::new(),
@@ -96,7 +99,8 @@ impl Connection {
                 // The client has ended the TLS session.
                 break;
             }
-            let state = tls.process_new_packets().map_err(|error| self.listener.explain(&error))?;
+            let state =
+                tls.process_new_packets().map_err(|error| self.listener.explain(&error, self.opened))?;
             self.has_client_ended_tls = state.peer_has_closed();
             let start = self.buffer.len();
             self.buffer.resize(start + state.plaintext_bytes_to_read(), 0);
@@ -162,7 +166,7 @@ mod tests {
 
     fn connection(protocol: Protocol) -> Connection {
         let config = BrokerConfig::new(&Era::parse("4.4").unwrap(), BrokerId(0), &[]).unwrap();
-        Connection::new(Arc::new(Listener::new(protocol, config.security, None).unwrap()))
+        Connection::new(Arc::new(Listener::new(protocol, config.security, None).unwrap()), Date::DEFAULT)
     }
 
     fn frames(connection: &mut Connection) -> Vec<Bytes> {

@@ -5,7 +5,7 @@ use super::control::{Access, Control};
 use super::message::Message;
 use super::ports::{Addresses, Listen, Ports};
 use super::security::Security;
-use crate::host::{Clock, ConnectionId, Event, Host, ProcessId};
+use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
 use simulator::scenarios::problem::Problem;
@@ -150,7 +150,8 @@ impl<'a> Gateway<'a> {
         if !self.ports.accepts(broker) {
             return self.host.close(connection);
         }
-        match self.brokers.open(connection, self.security.listener(broker)) {
+        let date = Date::from_millis(self.host.date());
+        match self.brokers.open(connection, self.security.listener(broker), date) {
             Ok(()) => self.messages.push_back(Message::Opened { connection, broker, address, process }),
             Err(refusal) => {
                 self.host.close(connection);

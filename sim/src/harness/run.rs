@@ -10,6 +10,8 @@ use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
 use simulator::scenarios::problem::Problem;
+use std::fs::File;
+use std::sync::Arc;
 
 /// The size in bytes at which the recording of a run stops.
 const LARGEST_SESSION: u64 = 1 << 30;
@@ -21,6 +23,13 @@ pub(crate) struct Run {
     pub program: Program,
 }
 
+/// Whether a run in virtual time writes its system calls to a file, so that it can be compared with another.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Calls {
+    Traced,
+    Untraced,
+}
+
 /// Returns `None` if the run was cancelled.
 ///
 /// # Errors
@@ -30,6 +39,7 @@ pub(crate) fn run(
     schedule: &Schedule,
     seed: u64,
     baselines: &Baselines,
+    calls: Calls,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Run>, Problem> {
     let setup = schedule.setup(plan, seed)?;
@@ -52,7 +62,7 @@ pub(crate) fn run(
         Event::Warning(warning) => warnings.push(warning),
         Event::Ended { history, .. } => clusters.push(*history),
     };
-    let mut host = start_host(plan, schedule, seed)?;
+    let mut host = start_host(plan, schedule, seed, &program, calls)?;
     let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
     if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
         return Ok(None);
@@ -68,18 +78,33 @@ pub(crate) fn run(
     Ok(Some(Run { history, program }))
 }
 
-fn start_host(plan: &Plan, schedule: &Schedule, seed: u64) -> Result<Box<dyn Host>, Problem> {
-    match plan.clock {
-        Clock::Real => match RealHost::new() {
-            Ok(host) => Ok(Box::new(host)),
-            Err(error) => Err(Problem::new(format!("the server cannot start: {error}"))),
-        },
-        // A test may assert how long something takes, so only a fed service is ever late.
-        Clock::Virtual => supervised::start(VirtualTime {
-            seed,
-            has_stalls: plan.service.is_fed(),
-            later_by: schedule.later_by(),
-        })
-        .map_err(|error| Problem::new(format!("virtual time cannot start: {error}"))),
+fn start_host(
+    plan: &Plan,
+    schedule: &Schedule,
+    seed: u64,
+    program: &Program,
+    calls: Calls,
+) -> Result<Box<dyn Host>, Problem> {
+    if plan.clock == Clock::Real {
+        let host =
+            RealHost::new().map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
+        return Ok(Box::new(host));
     }
+    let cannot_start = |error| Problem::new(format!("virtual time cannot start: {error}"));
+    let trace = match calls {
+        Calls::Traced => Some(File::create(program.trace_file()).map_err(cannot_start)?),
+        Calls::Untraced => None,
+    };
+    let options = VirtualTime {
+        seed,
+        // A test may assert how long something takes, so only a fed service is ever late.
+        has_stalls: plan.service.is_fed(),
+        date: schedule.date(plan),
+        is_isolated: plan.is_isolated,
+        directory: program.data().path().to_owned(),
+        alias: program.data().usual_name(),
+        trace,
+        warn: Arc::clone(&plan.warn),
+    };
+    supervised::start(options).map_err(cannot_start)
 }

@@ -1,10 +1,13 @@
 //! What every host can do, and what it reports.
 
+use super::date::Date;
 use bytes::Bytes;
 use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
+use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -25,22 +28,58 @@ pub(crate) enum Clock {
     Real,
 }
 
+/// Tells the user something at once, from any thread.
+pub(crate) type Warn = Arc<dyn Fn(&str) + Send + Sync>;
+
 /// What determines a run in virtual time, besides the programs and their files.
-#[derive(Copy, Clone, Debug)]
 pub(crate) struct VirtualTime {
     pub seed: u64,
     /// Whether threads and processes are sometimes late, as on a busy machine.
     pub has_stalls: bool,
-    /// How much later than usual the date is at which the run begins.
-    pub later_by: Duration,
+    /// The date at which the run begins.
+    pub date: Date,
+    /// Whether connections to servers outside the run are refused.
+    pub is_isolated: bool,
+    /// A temporary directory, which the caller removes after the run.
+    pub directory: PathBuf,
+    /// The name under which the programs see that directory, if the system allows it.
+    pub alias: String,
+    /// The file to which the system calls are written.
+    pub trace: Option<File>,
+    /// Is called when a program has reached a server outside the run.
+    pub warn: Warn,
 }
 
-/// Something that may prevent an exact repeat of a run in virtual time.
+/// Something that has happened in virtual time, and may explain why a run fails or does not repeat.
 #[derive(Clone, Debug)]
 pub(crate) struct Caveat {
     pub text: String,
-    /// Whether most programs repeat in spite of it.
-    pub is_minor: bool,
+    pub concern: Concern,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Concern {
+    /// The run may not repeat.
+    Repeat,
+    /// A program has used a server outside the run, so the run may not repeat either.
+    RealData,
+    /// A program has created files in a temporary directory that it shares with the machine.
+    Sharing,
+    /// Most programs repeat in spite of it.
+    Minor,
+    /// A system call was refused. Most programs then use another.
+    RefusedCall,
+    /// A connection was refused, because the run is isolated.
+    RefusedConnection,
+}
+
+/// The first system call that differs between two runs.
+pub(crate) struct CallDifference {
+    /// The container of the call's thread.
+    pub container: u32,
+    pub description: String,
+    /// Earlier calls whose results have differed, but often do so without effect.
+    pub varying: Vec<String>,
 }
 
 /// A signal for a process and all its descendants.
@@ -147,8 +186,14 @@ pub(crate) trait Host {
     /// Closes a connection when the program has taken all that was sent.
     fn close_when_sent(&mut self, connection: ConnectionId);
 
-    /// Starts a command. Without a file for its `output`, it shares that of this process, which needs real time.
-    fn spawn(&mut self, command: Command, output: Option<File>) -> io::Result<ProcessId>;
+    /// Starts a command. Without a file for its `output`, it shares that of this process, which needs real time. In
+    /// virtual time, each `container` has its own ports and temporary files.
+    fn spawn(&mut self, command: Command, output: Option<File>, container: u32) -> io::Result<ProcessId>;
+
+    /// Returns the path at which the programs see the temporary directory of their run, unless that is its real one.
+    fn alias_of_directory(&self) -> Option<&Path> {
+        None
+    }
 
     fn signal(&mut self, process: ProcessId, signal: Signal);
 
@@ -157,7 +202,6 @@ pub(crate) trait Host {
         None
     }
 
-    /// Returns what has happened so far that may prevent an exact repeat.
     fn caveats(&self) -> Vec<Caveat> {
         Vec::new()
     }

@@ -5,18 +5,24 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
 
+mod date;
 pub(crate) mod foreground;
 #[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
     allow(dead_code, reason = "only virtual time has some of the events")
 )]
 mod interface;
 pub(crate) mod memory;
 pub(crate) mod real;
 pub(crate) mod signals;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), path = "unsupported.rs")]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    path = "unsupported.rs"
+)]
 pub(crate) mod supervised;
 
+pub(crate) use date::Date;
 pub(crate) use interface::{
-    Caveat, Clock, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Stop, VirtualTime,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal,
+    Stop, VirtualTime, Warn,
 };

@@ -3,22 +3,20 @@
 //! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
 
 use super::interface::{
-    Caveat, Clock, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, VirtualTime,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal,
+    VirtualTime, Warn,
 };
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use supervisor::{Config, GroupId, Supervisor};
+use supervisor::{Config, ContainerId, GroupId, Supervisor};
 
 pub(crate) use supervisor::check;
-
-/// The date at which a run begins, in seconds since 1970: 2026-01-01. It is in the past, because a build tool would
-/// not rebuild a file to which it has given a date in the future.
-const DATE: u64 = 1_767_225_600;
 
 /// The variables in which a shell keeps its own history. They would make a run depend on what the user did before.
 const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];
@@ -35,6 +33,7 @@ struct SupervisedHost {
     started: u64,
     /// The exits that have not been reported yet, the earliest first.
     exits: VecDeque<DelayedExit>,
+    warn: Warn,
 }
 
 struct DelayedExit {
@@ -44,20 +43,46 @@ struct DelayedExit {
 }
 
 /// Creates a host with a loopback network of its own.
-pub(crate) fn start(VirtualTime { seed, has_stalls, later_by }: VirtualTime) -> io::Result<Box<dyn Host>> {
-    let date = DATE + later_by.as_secs();
-    let supervisor = Supervisor::new(Config { seed, date, has_stalls })?;
+pub(crate) fn start(options: VirtualTime) -> io::Result<Box<dyn Host>> {
+    let VirtualTime { seed, has_stalls, date, is_isolated, directory, alias, trace, warn } = options;
+    let date = u64::try_from(date.0).expect("a run begins after 1970");
+    let files = supervisor::Files { directory, alias: alias.into(), trace };
+    let supervisor = Supervisor::new(Config { seed, date, has_stalls, is_isolated }, files)?;
     Ok(Box::new(SupervisedHost {
         supervisor,
         date,
         running: BTreeMap::new(),
         started: 0,
         exits: VecDeque::new(),
+        warn,
     }))
 }
 
+/// Compares the files to which two runs have written their system calls.
+pub(crate) fn first_differing_call(traces: [&Path; 2]) -> Option<CallDifference> {
+    let difference = supervisor::first_difference(traces).ok()??;
+    Some(CallDifference {
+        container: difference.container.0,
+        description: difference.description,
+        varying: difference.varying,
+    })
+}
+
+fn concern_of(caveat: &supervisor::Caveat) -> Concern {
+    use supervisor::Caveat::*;
+    match caveat {
+        Unhandled { .. } | Spins(_) | NeverIdle(_) | Unreadable(_) | RandomAddresses => Concern::Repeat,
+        Outside(_) => Concern::RealData,
+        SharedDirectory { .. } | SharedIpc => Concern::Sharing,
+        RealProcessIds | RealUdp => Concern::Minor,
+        Refused { .. } => Concern::RefusedCall,
+        Isolated(_) => Concern::RefusedConnection,
+    }
+}
+
 impl SupervisedHost {
-    /// Returns `None` for an exit, which is reported later, and for an event of a process that was killed since.
+    /// Returns `None` for an exit, which is reported later, for a warning, and for an event of a process that was
+    /// killed since.
     fn translate(&mut self, event: supervisor::Event) -> Option<Event> {
         match event {
             supervisor::Event::Connected { connection, port, group } => {
@@ -82,6 +107,13 @@ impl SupervisedHost {
                     None => ProcessEvent::Stalled(span),
                 };
                 Some(Event::Process(*self.running.get(&group)?, event))
+            }
+            supervisor::Event::Outside(server) => {
+                (self.warn)(&format!(
+                    "warning: the program uses {server}, which is outside the run. Its data is real: every run may \
+                     change it, and a run may not repeat. `--isolated` refuses such connections"
+                ));
+                None
             }
             supervisor::Event::Exited(group, exit) => {
                 let process = self.running.remove(&group).expect("a group that was killed reports no exit");
@@ -133,12 +165,12 @@ impl Host for SupervisedHost {
     fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
         assert_eq!(address.ip(), Ipv4Addr::LOCALHOST, "the network of a run has only loopback");
         assert_ne!(address.port(), 0, "all ports of a run are free, so the caller chooses one");
-        self.supervisor.listen(address.port(), true)?;
+        self.supervisor.listen(address.port(), true);
         Ok(address)
     }
 
     fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        self.supervisor.listen(address.port(), accepts).expect("the port has its socket");
+        self.supervisor.listen(address.port(), accepts);
     }
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {
@@ -157,7 +189,7 @@ impl Host for SupervisedHost {
         self.supervisor.close_when_sent(supervisor::ConnectionId(connection));
     }
 
-    fn spawn(&mut self, command: Command, output: Option<File>) -> io::Result<ProcessId> {
+    fn spawn(&mut self, command: Command, output: Option<File>, container: u32) -> io::Result<ProcessId> {
         let mut environment = BTreeMap::new();
         environment
             .extend(std::env::vars_os().filter(|(name, _)| OF_THE_SHELL.iter().all(|own| name != own)));
@@ -171,11 +203,16 @@ impl Host for SupervisedHost {
             words: [command.get_program()].into_iter().chain(command.get_args()).map(Into::into).collect(),
             environment,
             output: output.expect("in virtual time, the output goes to a file"),
+            container: ContainerId(container),
         })?;
         self.started += 1;
         let process = ProcessId(self.started);
         self.running.insert(group, process);
         Ok(process)
+    }
+
+    fn alias_of_directory(&self) -> Option<&Path> {
+        self.supervisor.alias_of_directory()
     }
 
     fn signal(&mut self, process: ProcessId, signal: Signal) {
@@ -199,6 +236,6 @@ impl Host for SupervisedHost {
 
     fn caveats(&self) -> Vec<Caveat> {
         let all = self.supervisor.caveats();
-        all.map(|caveat| Caveat { text: caveat.to_string(), is_minor: caveat.is_minor() }).collect()
+        all.map(|caveat| Caveat { text: caveat.to_string(), concern: concern_of(caveat) }).collect()
     }
 }

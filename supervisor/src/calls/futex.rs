@@ -1,29 +1,32 @@
 //! Futexes, which the supervisor implements itself.
 
-use super::{Failed, Handled, Outcome, error};
+use super::call::Futex;
+use super::outcome::{Failed, Handled, Outcome, error};
 use crate::caveat::Caveat;
-use crate::state::{Next, Thread, Wait};
-use crate::timers::{Unit, after};
+use crate::clocks::{Clock, Timeout, Unit};
+use crate::memory::SMALLEST_PAGE;
+use crate::raw::Address;
+use crate::state::{FutexWait, Next, Thread, Wait};
 use crate::tracee::Tracee;
-use crate::{NEVER, Supervisor, Time, arch};
+use crate::{NEVER, Supervisor, Time};
 use libc::{FUTEX_OWNER_DIED, FUTEX_TID_MASK, FUTEX_WAITERS};
 use nix::errno::Errno;
 
-/// A thread's wait for a futex.
-pub struct FutexWait {
-    address: u64,
-    is_private: bool,
-    /// The value that the futex had.
-    value: u32,
-    /// The wake-ups that concern the thread. `None` if it waits for a lock with priority inheritance.
-    bits: Option<u32>,
-    /// When the wait began. Every call takes time, so no two waits have the same.
-    since: Time,
-}
+/// The bits of a wait that every wake-up ends, and of a wake-up that ends every wait.
+const ALL_BITS: u32 = u32::MAX;
 
-impl FutexWait {
-    pub fn is_lock(&self) -> bool {
-        self.bits.is_none()
+impl Futex {
+    fn is_private(self) -> bool {
+        self.operation & libc::FUTEX_PRIVATE_FLAG != 0
+    }
+
+    /// Returns the clock of an absolute timeout.
+    fn clock(self) -> Clock {
+        if self.operation & libc::FUTEX_CLOCK_REALTIME != 0 { Clock::Wall } else { Clock::Monotonic }
+    }
+
+    fn timeout(self) -> Address {
+        Address(self.timeout_or_count)
     }
 }
 
@@ -31,136 +34,171 @@ fn futex_of(thread: &Thread) -> Option<&FutexWait> {
     if let Next::Wait(Wait::Futex(futex)) = &thread.next { Some(futex) } else { None }
 }
 
-/// Returns the device, inode and offset behind an address, if processes can share its memory.
-fn shared_location(tracee: Tracee, address: u64) -> Option<(String, u64)> {
-    tracee.procfs("maps").lines().find_map(|line| {
-        let [range, rights, offset, device, inode] = *line.split(' ').take(5).collect::<Vec<_>>() else {
-            return None;
-        };
-        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
-        let (start, end) =
-            range.split_once('-').and_then(|(start, end)| hexadecimal(start).zip(hexadecimal(end)))?;
-        let is_it = (start..end).contains(&address) && rights.ends_with('s');
-        is_it.then(|| Some((format!("{device} {inode}"), hexadecimal(offset)? + address - start)))?
+/// Returns the file and the position in it behind an address, if processes can share its memory.
+fn shared_location(tracee: Tracee, address: Address) -> Option<(String, u64)> {
+    let mapping = tracee.mappings().into_iter().find(|mapping| mapping.addresses.contains(&address.0))?;
+    mapping
+        .rights
+        .ends_with('s')
+        .then_some((mapping.file, mapping.offset + address.0 - mapping.addresses.start))
+}
+
+fn outcome_of_wake(count: usize) -> Handled {
+    Ok(if count == 0 {
+        Outcome::Unchanged(Next::Return(0))
+    } else {
+        Outcome::Woke(Next::Return(count as i64))
     })
 }
 
 impl Supervisor {
-    pub(super) fn futex(&mut self, thread: &mut Thread) -> Handled {
-        let (tracee, [address, operation, value, timeout, second, third]) =
-            (thread.tracee, thread.registers.arguments());
-        let (operation, value, third) = (operation as i32, value as u32, third as u32);
-        let (is_private, is_wall) =
-            (operation & libc::FUTEX_PRIVATE_FLAG != 0, operation & libc::FUTEX_CLOCK_REALTIME != 0);
-        let nanos = || (timeout != 0).then(|| Unit::Timespec.read(tracee, timeout)).transpose();
-        let absolute = |is_wall| Ok::<_, Errno>(nanos()?.map_or(NEVER, |nanos| self.time_of(nanos, is_wall)));
-        let wait = |value, bits| FutexWait { address, is_private, value, bits, since: self.now };
-        let woken = |count: usize| match count {
-            0 => Ok(Outcome::Unchanged(Next::Return(0))),
-            _ => Ok(Outcome::Woke(Next::Return(count as i64))),
-        };
-        match operation & libc::FUTEX_CMD_MASK {
-            libc::FUTEX_WAIT => self.await_futex(
-                thread,
-                wait(value, Some(!0)),
-                nanos()?.map_or(NEVER, |nanos| after(self.now, nanos)),
-            ),
-            libc::FUTEX_WAIT_BITSET => self.await_futex(thread, wait(value, Some(third)), absolute(is_wall)?),
-            libc::FUTEX_WAKE => woken(self.wake_futex(thread, (address, is_private), value, !0)),
-            libc::FUTEX_WAKE_BITSET => woken(self.wake_futex(thread, (address, is_private), value, third)),
-            libc::FUTEX_CMP_REQUEUE if tracee.int(address)? != third => Err(Failed::Call(Errno::EAGAIN)),
-            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                let count =
-                    if value == 0 { 0 } else { self.wake_futex(thread, (address, is_private), value, !0) };
-                let moved: Vec<usize> = self
-                    .waiters(thread, (address, is_private))
-                    .into_iter()
-                    .take(timeout as u32 as usize)
-                    .collect();
-                for index in &moved {
-                    if let Next::Wait(Wait::Futex(futex)) = &mut self.threads[*index].next {
-                        futex.address = second;
-                    }
-                }
-                woken(count + moved.len())
+    pub(super) fn futex(&mut self, thread: &mut Thread, futex: Futex) -> Handled {
+        let tracee = thread.tracee;
+        match futex.operation & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT => {
+                let until = Timeout::At(futex.timeout(), Unit::Timespec).deadline(tracee, self.now)?;
+                self.await_futex(thread, futex, Some(ALL_BITS), until)
             }
-            libc::FUTEX_LOCK_PI => self.lock(thread, wait(0, None), absolute(true)?),
-            libc::FUTEX_LOCK_PI2 => self.lock(thread, wait(0, None), absolute(is_wall)?),
-            libc::FUTEX_TRYLOCK_PI if tracee.int(address)? & FUTEX_TID_MASK != 0 => {
+            libc::FUTEX_WAIT_BITSET => {
+                let until = self.absolute_deadline(thread, futex.timeout(), &futex.clock())?;
+                self.await_futex(thread, futex, Some(futex.third), until)
+            }
+            libc::FUTEX_WAKE => outcome_of_wake(self.wake_futex(thread, futex, futex.value.max(1), ALL_BITS)),
+            libc::FUTEX_WAKE_BITSET => {
+                outcome_of_wake(self.wake_futex(thread, futex, futex.value.max(1), futex.third))
+            }
+            libc::FUTEX_CMP_REQUEUE if tracee.int(futex.address)? != futex.third => {
                 Err(Failed::Call(Errno::EAGAIN))
             }
-            libc::FUTEX_TRYLOCK_PI => self.lock(thread, wait(0, None), NEVER),
-            libc::FUTEX_UNLOCK_PI => self.unlock(thread, (address, is_private)),
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => outcome_of_wake(self.requeue(thread, futex)),
+            libc::FUTEX_LOCK_PI => {
+                let until = self.absolute_deadline(thread, futex.timeout(), &Clock::Wall)?;
+                self.lock(thread, futex, until)
+            }
+            libc::FUTEX_LOCK_PI2 => {
+                let until = self.absolute_deadline(thread, futex.timeout(), &futex.clock())?;
+                self.lock(thread, futex, until)
+            }
+            libc::FUTEX_TRYLOCK_PI if tracee.int(futex.address)? & FUTEX_TID_MASK != 0 => {
+                Err(Failed::Call(Errno::EAGAIN))
+            }
+            libc::FUTEX_TRYLOCK_PI => self.lock(thread, futex, NEVER),
+            libc::FUTEX_UNLOCK_PI => self.unlock(thread, futex),
             other => {
-                self.caveats.insert(Caveat::Refused(format!("`futex` with the operation {other}")));
+                let call = format!("`futex` for the operation {other}");
+                self.caveats.insert(Caveat::Refused { call, error: "ENOSYS".to_owned() });
                 Err(Failed::Call(Errno::ENOSYS))
             }
         }
     }
 
-    fn await_futex(&self, thread: &mut Thread, wait: FutexWait, until: Time) -> Handled {
-        thread.deadline = Some(until);
-        match thread.tracee.int(wait.address)? == wait.value {
-            false => Ok(Outcome::Idle(error(Errno::EAGAIN))),
-            true if until <= self.now => Ok(Outcome::Idle(error(Errno::ETIMEDOUT))),
-            true => Ok(Outcome::Wait(Wait::Futex(wait), until)),
+    /// Returns when `clock` has the reading of the `timespec` at `address`, which is null for no timeout.
+    pub(super) fn absolute_deadline(
+        &self,
+        thread: &Thread,
+        address: Address,
+        clock: &Clock,
+    ) -> Result<Time, Errno> {
+        if address.is_null() {
+            return Ok(NEVER);
         }
+        Ok(self.time_of(Unit::Timespec.read(thread.tracee, address)?, clock))
     }
 
-    /// Returns the positions of the threads that wait for the futex at `address` of `thread`, the earliest first.
-    fn waiters(&self, thread: &Thread, (address, is_private): (u64, bool)) -> Vec<usize> {
-        let own = std::cell::LazyCell::new(|| shared_location(thread.tracee, address));
-        let waits_for_it = |other: &Thread, futex: &FutexWait| {
-            let may_be_shared =
-                !is_private && !futex.is_private && futex.address % arch::PAGE == address % arch::PAGE;
-            other.process == thread.process && futex.address == address
-                || may_be_shared && own.is_some() && *own == shared_location(other.tracee, futex.address)
-        };
-        let all = self.threads.iter().enumerate();
-        let mut found: Vec<usize> = all
-            .filter(|(_, it)| futex_of(it).is_some_and(|futex| waits_for_it(it, futex)))
-            .map(|(index, _)| index)
-            .collect();
-        found.sort_by_key(|index| futex_of(&self.threads[*index]).map(|futex| futex.since));
-        found
+    fn await_futex(&self, thread: &mut Thread, futex: Futex, bits: Option<u32>, until: Time) -> Handled {
+        thread.call.deadline = Some(until);
+        if thread.tracee.int(futex.address)? != futex.value {
+            return Ok(Outcome::Idle(error(Errno::EAGAIN)));
+        }
+        if until <= self.now {
+            return Ok(Outcome::Idle(error(Errno::ETIMEDOUT)));
+        }
+        let Futex { address, value, .. } = futex;
+        let wait = FutexWait { address, is_private: futex.is_private(), value, bits, since: self.now };
+        Ok(Outcome::Wait(Wait::Futex(wait), until))
     }
 
-    fn wake_futex(&mut self, thread: &Thread, futex: (u64, bool), most: u32, bits: u32) -> usize {
-        let mut all = self.waiters(thread, futex);
-        all.retain(|index| {
-            futex_of(&self.threads[*index]).and_then(|futex| futex.bits).is_some_and(|own| own & bits != 0)
-        });
-        all.truncate(most.max(1) as usize);
-        all.iter().for_each(|index| self.threads[*index].wake(Some(Next::Return(0)), self.now));
-        all.len()
+    /// Returns the positions of the threads that wait for a futex of `thread`, the earliest first.
+    fn waiters(&self, thread: &Thread, futex: Futex) -> Vec<usize> {
+        let own = std::cell::LazyCell::new(|| shared_location(thread.tracee, futex.address));
+        let mut found = Vec::new();
+        for (position, other) in self.threads.iter().enumerate() {
+            let Some(wait) = futex_of(other) else { continue };
+            let is_same_address = other.process == thread.process && wait.address == futex.address;
+            // Reading the mappings is slow, and a shared page keeps its offsets at every address.
+            let may_be_shared = !futex.is_private()
+                && !wait.is_private
+                && wait.address.0 % SMALLEST_PAGE == futex.address.0 % SMALLEST_PAGE;
+            if is_same_address
+                || may_be_shared && own.is_some() && *own == shared_location(other.tracee, wait.address)
+            {
+                found.push((wait.since, position));
+            }
+        }
+        found.sort_unstable();
+        found.into_iter().map(|(_, position)| position).collect()
+    }
+
+    /// Wakes at most `most` threads that wait for any of `bits`. Returns their number.
+    fn wake_futex(&mut self, thread: &Thread, futex: Futex, most: u32, bits: u32) -> usize {
+        let mut woken = 0;
+        for position in self.waiters(thread, futex) {
+            let waiter = &mut self.threads[position];
+            let is_meant = futex_of(waiter).and_then(|wait| wait.bits).is_some_and(|own| own & bits != 0);
+            if is_meant && woken < most as usize {
+                waiter.wake(Next::Return(0), self.now);
+                woken += 1;
+            }
+        }
+        woken
+    }
+
+    /// Wakes some waiters, and lets others wait for the second futex. Returns the number of both.
+    fn requeue(&mut self, thread: &Thread, futex: Futex) -> usize {
+        let mut count = self.wake_futex(thread, futex, futex.value, ALL_BITS);
+        for position in self.waiters(thread, futex).into_iter().take(futex.timeout_or_count as u32 as usize) {
+            if let Next::Wait(Wait::Futex(wait)) = &mut self.threads[position].next {
+                wait.address = futex.second;
+                count += 1;
+            }
+        }
+        count
     }
 
     /// Takes a lock with priority inheritance, whose value is the id of its owner.
-    fn lock(&mut self, thread: &mut Thread, wait: FutexWait, until: Time) -> Handled {
-        let (tracee, value) = (thread.tracee, thread.tracee.int(wait.address)?);
+    fn lock(&mut self, thread: &mut Thread, futex: Futex, until: Time) -> Handled {
+        let value = thread.tracee.int(futex.address)?;
+        let own_id = thread.own_id as u32;
         match value & FUTEX_TID_MASK {
             0 => {
-                tracee.put_int(
-                    wait.address,
-                    value & (FUTEX_WAITERS | FUTEX_OWNER_DIED) | thread.own_id as u32,
-                )?;
+                thread.tracee.put_int(futex.address, value & (FUTEX_WAITERS | FUTEX_OWNER_DIED) | own_id)?;
                 Ok(Outcome::Done(Next::Return(0)))
             }
-            owner if owner == thread.own_id as u32 => Err(Failed::Call(Errno::EDEADLK)),
+            owner if owner == own_id => Err(Failed::Call(Errno::EDEADLK)),
             _ => {
-                tracee.put_int(wait.address, value | FUTEX_WAITERS)?;
-                self.await_futex(thread, FutexWait { value: value | FUTEX_WAITERS, ..wait }, until)
+                thread.tracee.put_int(futex.address, value | FUTEX_WAITERS)?;
+                self.await_futex(thread, Futex { value: value | FUTEX_WAITERS, ..futex }, None, until)
             }
         }
     }
 
-    fn unlock(&mut self, thread: &Thread, futex: (u64, bool)) -> Handled {
-        if thread.tracee.int(futex.0)? & FUTEX_TID_MASK != thread.own_id as u32 {
-            return Ok(Outcome::Idle(error(Errno::EPERM)));
+    fn unlock(&mut self, thread: &Thread, futex: Futex) -> Handled {
+        if thread.tracee.int(futex.address)? & FUTEX_TID_MASK != thread.own_id as u32 {
+            return Err(Failed::Call(Errno::EPERM));
         }
-        let heir = self.waiters(thread, futex).first().map(|index| &mut self.threads[*index]);
-        thread.tracee.put_int(futex.0, heir.as_ref().map_or(0, |heir| heir.own_id as u32 | FUTEX_WAITERS))?;
-        heir.into_iter().for_each(|heir| heir.wake(Some(Next::Return(0)), self.now));
+        let Some(&position) = self.waiters(thread, futex).first() else {
+            thread.tracee.put_int(futex.address, 0)?;
+            return Ok(Outcome::Done(Next::Return(0)));
+        };
+        let value = self.threads[position].own_id as u32 | FUTEX_WAITERS;
+        thread.tracee.put_int(futex.address, value)?;
+        self.threads[position].wake(Next::Return(0), self.now);
+        // The remaining waiters must be woken if the new owner ends.
+        for position in self.waiters(thread, futex) {
+            if let Next::Wait(Wait::Futex(wait)) = &mut self.threads[position].next {
+                wait.value = value;
+            }
+        }
         Ok(Outcome::Done(Next::Return(0)))
     }
 
@@ -168,14 +206,15 @@ impl Supervisor {
     /// has changed their futexes, but its wake-up does not reach them.
     pub(crate) fn wake_heirs(&mut self, ended: &[i32]) {
         for thread in &mut self.threads {
-            let Some(futex) =
-                futex_of(thread).filter(|futex| ended.contains(&((futex.value & FUTEX_TID_MASK) as i32)))
-            else {
+            let Some(wait) = futex_of(thread) else { continue };
+            let owner = (wait.value & FUTEX_TID_MASK) as i32;
+            if !ended.contains(&owner) || thread.tracee.int(wait.address) == Ok(wait.value) {
                 continue;
-            };
-            if thread.tracee.int(futex.address) != Ok(futex.value) {
-                let next = (!futex.is_lock()).then_some(Next::Return(0));
-                thread.wake(next, self.now);
+            }
+            if wait.is_lock() {
+                thread.retry(self.now);
+            } else {
+                thread.wake(Next::Return(0), self.now);
             }
         }
     }

@@ -54,10 +54,62 @@ fn procfs_shows_a_virtual_machine() {
 }
 
 #[test]
-fn a_varying_file_of_procfs_is_named() {
-    let mut run = Run::start(CONFIG, &shell("read line < /proc/self/stat"));
-    run.finish();
-    assert!(run.supervisor.caveats().any(|caveat| *caveat == Caveat::Procfs("/proc/PID/stat".into())));
+fn every_change_of_a_file_has_its_time() {
+    let code = "
+        os.chdir(os.environ['FOLDER']); os.mkdir('folder'); os.mkdir('emptied'); os.symlink('a', 'emptied/link')
+        files = [os.open(name, os.O_CREAT | os.O_RDWR) for name in 'abcde']
+        for change in (
+            lambda: os.pwrite(files[1], b'a', 0), lambda: os.ftruncate(files[2], 9), lambda: open('d', 'w'),
+            lambda: os.utime('e'), lambda: os.rename('a', 'folder/a'), lambda: os.unlink('emptied/link'),
+        ): sleep(10); change()
+        sleep(10); age = lambda time_of_file: round(time.time() - time_of_file)
+        print(*[age(os.stat(name).st_mtime) for name in ('folder/a', *'bcde', 'folder', 'emptied')])
+        print(age(os.stat('folder/a').st_ctime))";
+    check(code, "70 60 50 40 30 20 10; 20");
+}
+
+#[test]
+fn opening_a_fifo_waits_for_its_other_end() {
+    let code = "
+        cd $FOLDER; mkfifo pipe
+        (sleep 60; echo first > pipe) & cat pipe; date +%s
+        (sleep 60; cat pipe) & echo second > pipe; wait; date +%s";
+    assert_eq!(twice(CONFIG, &shell(code)), "first; 1700000060; second; 1700000120");
+    let code = "
+        name = os.environ['FOLDER'] + '/pipe'; os.mkfifo(name)
+        fork(lambda: (sleep(3), os.open(name, os.O_WRONLY), sleep(4)))
+        reader = os.open(name, os.O_RDONLY); say(); say(os.read(reader, 1))
+        signal.signal(signal.SIGALRM, lambda *_: (say('alarm'), os._exit(0))); signal.alarm(5); os.open(name, os.O_RDONLY)";
+    check(code, "3.0; 7.0 b''; 12.0 alarm");
+}
+
+#[test]
+fn a_pipe_takes_its_whole_capacity_and_only_at_its_end_for_writing() {
+    let code = "
+        import fcntl; reader, writer = os.pipe(); size = fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)
+        print(sum(os.write(writer, b'a' * 1024) for _ in range(size // 1024)) == size)
+        print(code_of(os.write, reader, b'a'), code_of(os.read, writer, 1))";
+    check_as_linux(code, "True; EBADF EBADF");
+}
+
+#[test]
+fn a_deadlock_of_record_locks_is_reported() {
+    let code = "
+        import fcntl; file = os.open(os.environ['FOLDER'] + '/locks', os.O_CREAT | os.O_RDWR)
+        lock = lambda byte: fcntl.lockf(file, fcntl.LOCK_EX, 1, byte)
+        lock(0); fork(lambda: (lock(1), lock(0))); sleep(1); say(code_of(lock, 1))";
+    check(code, "1.0 EDEADLOCK");
+}
+
+#[test]
+fn a_message_queue_is_awaited() {
+    let code = "
+        load_libc(); name = b'/supervisor-test-%d' % os.getpid()
+        queue = libc.mq_open(name, os.O_CREAT | os.O_RDWR, 0o600, longs(0, 1, 8)); libc.mq_unlink(name)
+        receive = lambda seconds: libc.mq_timedreceive(queue, longs(), 8, None, longs(int(time.time()) + seconds))
+        fork(lambda: (sleep(7), libc.mq_send(queue, b'abc', 3, 0)))
+        say(receive(5)); say(receive(5))";
+    check(code, "5.0 -1; 7.0 3");
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! Programs that cannot run in virtual time, and systems that refuse calls.
 
 use crate::*;
-use seccompiler::{BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition};
-use seccompiler::{SeccompFilter, SeccompRule, TargetArch};
 
 #[test]
 fn a_spinning_thread_is_named_and_others_run() {
@@ -13,10 +11,24 @@ fn a_spinning_thread_is_named_and_others_run() {
 
 #[test]
 fn an_unhandled_call_is_named_and_others_run() {
-    let code = "cd $FOLDER; mkfifo pipe; (sleep 1; echo done > pipe) & read line < pipe; echo $line";
-    let mut run = Run::start(CONFIG, &shell(code));
-    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "done"));
-    assert!(matches!(&run.caveats()[..], [Caveat::Unhandled { call, .. }] if call == "`openat`"));
+    let code = "
+        reader, writer = os.pipe()
+        fork(lambda: (sleep(1), os.write(writer, b'done')))
+        print(os.splice(reader, os.pipe()[1], 4))";
+    let mut run = Run::start(CONFIG, &python(code));
+    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "4"));
+    assert!(matches!(&run.caveats()[..], [Caveat::Unhandled { call, .. }] if call == "`splice`"));
+}
+
+#[test]
+fn a_refused_call_is_named() {
+    let code = format!(
+        "load_libc(); say(libc.syscall({}, 8, longs()), ctypes.get_errno())",
+        libc::SYS_io_uring_setup
+    );
+    let mut run = Run::start(CONFIG, &python(&code));
+    assert_eq!((run.finish(), run.lines()), (Exit::Code(0), format!("0.0 -1 {}", libc::ENOSYS)));
+    assert_eq!(run.caveats(), [Caveat::Refused { call: "`io_uring_setup`".into(), error: "ENOSYS".into() }]);
 }
 
 #[test]
@@ -26,31 +38,16 @@ fn a_program_is_stuck_only_without_a_timeout() {
     assert_eq!((run.next(20 * SECOND), run.supervisor.stuck_since().is_some()), (None, true));
 }
 
-/// Makes the calls fail in this thread and its children that a container may refuse.
-fn refuse_as_a_container() {
-    let flag = libc::CLONE_NEWPID as u64;
-    let has_flag =
-        SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::MaskedEq(flag), flag).unwrap();
-    let calls = [libc::SYS_personality, libc::SYS_pidfd_getfd, libc::SYS_unshare, libc::SYS_close_range];
-    let clone = (libc::SYS_clone, vec![SeccompRule::new(vec![has_flag]).unwrap()]);
-    let rules = calls.into_iter().map(|call| (call, Vec::new())).chain([clone]).collect();
-    let refusal = SeccompAction::Errno(libc::EPERM as u32);
-    let filter = SeccompFilter::new(rules, SeccompAction::Allow, refusal, TargetArch::x86_64).unwrap();
-    seccompiler::apply_filter(&BpfProgram::try_from(filter).unwrap()).unwrap();
-}
-
 #[test]
 fn programs_run_in_a_container() {
-    let test = || {
-        refuse_as_a_container();
+    without_namespaces(|| {
         // Unlike most descriptors, a duplicate stays open in a new program.
         let _inheritable = nix::unistd::dup(std::io::stderr()).unwrap();
         let mut run = Run::start(CONFIG, &shell("(sleep 60; date +%s) | cat; ls /proc/self/fd"));
         assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "1700000060; 0; 1; 2; 3"));
         let caveats: Vec<_> = run.supervisor.caveats().collect();
         assert_eq!(caveats, [&Caveat::RandomAddresses, &Caveat::RealProcessIds]);
-    };
-    std::thread::spawn(test).join().unwrap();
+    });
 }
 
 #[test]

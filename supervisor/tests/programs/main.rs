@@ -1,24 +1,30 @@
 //! Runs small shell and Python programs under a supervisor, and checks their results and virtual times.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
+mod containers;
 mod files;
 mod limits;
 mod network;
+mod outside;
 mod processes;
 mod signals;
+mod tcp;
 mod threads;
 mod time;
+mod trace;
 
 use std::sync::LazyLock;
-use supervisor::{Caveat, Command, Config, Event, Exit, GroupId, Supervisor, Time};
+use supervisor::{
+    Caveat, Command, Config, ContainerId, Event, Exit, Files, GroupId, Server, Supervisor, Time,
+};
 
 const SECOND: Time = 1_000_000;
 
 /// No program here runs for this long.
 const LIMIT: Time = 10_000 * SECOND;
 
-const CONFIG: Config = Config { seed: 1, date: 1_700_000_000, has_stalls: false };
+const CONFIG: Config = Config { seed: 1, date: 1_700_000_000, has_stalls: false, is_isolated: false };
 
 /// What every Python program can use. `say` prints the seconds since the start, and its arguments.
 const PRELUDE: &str = "
@@ -40,6 +46,12 @@ def failure(function, *arguments):
         function(*arguments)
     except OSError as error:
         return type(error).__name__
+def code_of(function, *arguments):
+    import errno
+    try:
+        return function(*arguments)
+    except OSError as error:
+        return errno.errorcode[error.errno]
 def load_libc():
     global ctypes, libc, longs
     import ctypes
@@ -48,6 +60,15 @@ def load_libc():
 def accept(listener):
     fd, address = listener._accept()
     return socket.socket(fileno=fd), address
+def listening(port=0, host='127.0.0.1'):
+    listener = socket.socket(); listener.bind((host, port)); listener.listen()
+    return listener
+def connected(port, host='127.0.0.1'):
+    client = socket.socket(); client.connect((host, port))
+    return client
+def pair():
+    listener = listening(); client = connected(listener.getsockname()[1])
+    return client, accept(listener)[0]
 ";
 
 /// Returns the command for a Python program, whose lines may all be indented.
@@ -67,24 +88,50 @@ fn shell(code: &str) -> Vec<String> {
     ["sh", "-c", code].map(String::from).into()
 }
 
-/// A supervisor with one command, which has an empty folder in the variable `FOLDER`.
+/// A supervisor with a first command. Each command has the same folder in the variable `FOLDER`, and the number of its
+/// container in `CONTAINER`.
 struct Run {
     supervisor: Supervisor,
     group: GroupId,
     output: String,
-    _folder: tempfile::TempDir,
+    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
+}
+
+fn command(words: &[String], container: u32, folder: &std::path::Path) -> Command {
+    let environment = [
+        ("PATH".into(), "/usr/bin:/bin".into()),
+        ("FOLDER".into(), folder.into()),
+        ("CONTAINER".into(), container.to_string().into()),
+    ];
+    Command {
+        words: words.iter().map(Into::into).collect(),
+        environment: environment.into(),
+        output: tempfile::tempfile().unwrap(),
+        container: ContainerId(container),
+    }
 }
 
 impl Run {
     fn start(config: Config, words: &[String]) -> Run {
-        let (mut supervisor, folder) = (Supervisor::new(config).unwrap(), tempfile::tempdir().unwrap());
-        let environment = [("PATH".into(), "/usr/bin:/bin".into()), ("FOLDER".into(), folder.path().into())];
-        let command = Command {
-            words: words.iter().map(Into::into).collect(),
-            environment: environment.into(),
-            output: tempfile::tempfile().unwrap(),
-        };
-        Run { group: supervisor.spawn(command).unwrap(), supervisor, output: String::new(), _folder: folder }
+        Run::traced(config, words, None)
+    }
+
+    fn traced(config: Config, words: &[String], trace: Option<std::fs::File>) -> Run {
+        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let files = Files { directory: directory.path().to_owned(), alias: "supervised-run".into(), trace };
+        let mut supervisor = Supervisor::new(config, files).unwrap();
+        let group = supervisor.spawn(command(words, 1, folder.path())).unwrap();
+        Run { supervisor, group, output: String::new(), folder, directory }
+    }
+
+    fn add(&mut self, container: u32, words: &[String]) -> GroupId {
+        self.supervisor.spawn(command(words, container, self.folder.path())).unwrap()
+    }
+
+    fn has_namespaces(&self) -> bool {
+        self.supervisor.alias_of_directory().is_some()
     }
 
     /// Returns the next event before `until` that is not output.
@@ -114,7 +161,10 @@ impl Run {
 
     /// Returns the caveats that are caused by the program, and not by the system.
     fn caveats(&self) -> Vec<Caveat> {
-        let matters = |caveat: &&Caveat| !caveat.is_minor() && **caveat != Caveat::RandomAddresses;
+        use Caveat::*;
+        let matters = |caveat: &&Caveat| {
+            !matches!(caveat, RandomAddresses | RealProcessIds | RealUdp | SharedDirectory(_) | SharedIpc)
+        };
         self.supervisor.caveats().filter(matters).cloned().collect()
     }
 }
@@ -139,4 +189,40 @@ fn twice(config: Config, words: &[String]) -> String {
 #[track_caller]
 fn check(code: &str, expected: &str) {
     assert_eq!(twice(CONFIG, &python(code)), expected);
+}
+
+/// Like [`check`], for a program that has the same output without a supervisor.
+#[track_caller]
+fn check_as_linux(code: &str, expected: &str) {
+    let words = python(code);
+    let folder = tempfile::tempdir().unwrap();
+    let native = std::process::Command::new(&words[0])
+        .args(&words[1..])
+        .env("FOLDER", folder.path())
+        .output()
+        .unwrap();
+    let lines: Vec<&str> = str::from_utf8(&native.stdout).unwrap().lines().collect();
+    assert_eq!(lines.join("; "), expected, "on Linux: {}", String::from_utf8_lossy(&native.stderr));
+    check(code, expected);
+}
+
+/// Runs a test in a thread in which the calls fail that a container may refuse.
+fn without_namespaces(test: impl FnOnce() + Send) {
+    use seccompiler::{BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition};
+    use seccompiler::{SeccompFilter, SeccompRule};
+    let flag = libc::CLONE_NEWPID as u64;
+    let has_flag =
+        SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::MaskedEq(flag), flag).unwrap();
+    let calls = [libc::SYS_personality, libc::SYS_pidfd_getfd, libc::SYS_unshare, libc::SYS_close_range];
+    let clone = (libc::SYS_clone, vec![SeccompRule::new(vec![has_flag]).unwrap()]);
+    let rules = calls.into_iter().map(|call| (call, Vec::new())).chain([clone]).collect();
+    let refusal = SeccompAction::Errno(libc::EPERM as u32);
+    let processor = std::env::consts::ARCH.try_into().unwrap();
+    let filter = SeccompFilter::new(rules, SeccompAction::Allow, refusal, processor).unwrap();
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            seccompiler::apply_filter(&BpfProgram::try_from(filter).unwrap()).unwrap();
+            test();
+        });
+    });
 }

@@ -1,8 +1,6 @@
-//! Connections among the programs, to the supervisor's owner, and to a server outside.
+//! Connections among the programs, and to the supervisor's owner.
 
 use crate::*;
-use std::io::{Read, Write};
-use std::net::TcpListener;
 
 #[test]
 fn two_processes_talk_over_tcp() {
@@ -71,9 +69,9 @@ fn the_owner_listens_sends_and_closes() {
         client = socket.socket(); client.connect(('127.0.0.1', 9092)); client.send(b'ping')
         say(len(client.recv(1000000, socket.MSG_WAITALL))); client.shutdown(socket.SHUT_WR); say(client.recv(1))";
     let mut run = Run::start(CONFIG, &python(code));
-    run.supervisor.listen(9092, false).unwrap();
+    run.supervisor.listen(9092, false);
     assert_eq!(run.next(SECOND), None);
-    run.supervisor.listen(9092, true).unwrap();
+    run.supervisor.listen(9092, true);
     let Some(Event::Connected { connection, port: 9092, .. }) = run.next(LIMIT) else {
         panic!("{}", run.output)
     };
@@ -85,60 +83,6 @@ fn the_owner_listens_sends_and_closes() {
     run.supervisor.close(connection);
     assert_eq!(run.finish(), Exit::Code(0));
     assert_eq!(run.lines(), "0.0 ConnectionRefusedError; 5.0 1000000; 8.0 b''");
-}
-
-/// Checks that a program gets the answer of a real server, which first reads `request` bytes.
-fn check_outside(request: usize, code: &str) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    std::thread::spawn(move || {
-        let mut peer = listener.accept().unwrap().0;
-        peer.read_exact(&mut vec![0; request]).unwrap();
-        std::thread::sleep(std::time::Duration::from_millis(100));
-        peer.write_all(b"pong").unwrap();
-    });
-    let mut run = Run::start(CONFIG, &python(&code.replace("PORT", &address.port().to_string())));
-    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "b'pong'"));
-    assert_eq!(run.caveats(), [Caveat::Outside(Some(address))]);
-}
-
-#[test]
-fn a_server_outside_has_time_to_answer() {
-    let code = "
-        client = socket.socket(); client.settimeout(5); client.connect(('127.0.0.1', PORT))
-        client.send(b'ping'); print(client.recv(4))";
-    check_outside(4, code);
-}
-
-#[test]
-fn a_server_outside_may_speak_first() {
-    let code = "
-        client = socket.socket(); client.connect(('127.0.0.1', PORT)); client.settimeout(5)
-        print(client.recv(4))";
-    check_outside(0, code);
-}
-
-#[test]
-fn epoll_keeps_a_registration_for_a_server_outside() {
-    let code = "
-        client, epoll = socket.socket(), select.epoll()
-        epoll.register(client, select.EPOLLIN); client.connect(('127.0.0.1', PORT)); client.send(b'ping')
-        assert epoll.poll(5) == [(client.fileno(), select.EPOLLIN)]
-        print(client.recv(4))";
-    check_outside(4, code);
-}
-
-#[test]
-fn a_refused_socket_can_connect_later() {
-    // Nothing outside can listen on a port that a connection has.
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let reserved = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let code = "
-        address, client, listener = ('127.0.0.1', PORT), socket.socket(), socket.socket()
-        thread(lambda: (sleep(2.5), listener.bind(address), listener.listen(), accept(listener)[0].send(b'a')))
-        while client.connect_ex(address): sleep(1)
-        say(client.recv(1))";
-    check(&code.replace("PORT", &reserved.local_addr().unwrap().port().to_string()), "3.0 b'a'");
 }
 
 #[test]

@@ -52,9 +52,8 @@ fn any_thread_can_end_its_process() {
 
 #[test]
 fn a_missing_program_is_an_error() {
-    let mut supervisor = Supervisor::new(CONFIG).unwrap();
-    let (words, output) = (vec!["./missing".into()], tempfile::tempfile().unwrap());
-    let error = supervisor.spawn(Command { words, environment: [].into(), output }).unwrap_err();
+    let mut run = Run::start(CONFIG, &shell(":"));
+    let error = run.supervisor.spawn(command(&["./missing".to_owned()], 2, run.folder.path())).unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::NotFound);
 }
 

@@ -82,3 +82,46 @@ fn a_parent_learns_of_a_stop_once() {
         say(os.WSTOPSIG(os.waitpid(child, os.WUNTRACED)[1]), os.waitpid(child, os.WUNTRACED | os.WNOHANG))";
     check(code, "3.0 19 (0, 0)");
 }
+
+#[test]
+fn a_parent_learns_that_a_child_continues() {
+    let code = "
+        child = fork(signal.pause); os.kill(child, signal.SIGSTOP)
+        stop = os.waitid(os.P_PID, child, os.WSTOPPED); os.kill(child, signal.SIGCONT)
+        print(stop.si_code == os.CLD_STOPPED, stop.si_status, os.WIFCONTINUED(os.waitpid(0, os.WCONTINUED)[1]))
+        os.kill(child, signal.SIGKILL)";
+    check_as_linux(code, "True 19 True");
+}
+
+#[test]
+fn an_interrupted_select_keeps_the_time_that_is_left() {
+    let code = format!(
+        "
+        load_libc(); left = longs(10); signal.signal(signal.SIGALRM, lambda *_: None)
+        signal.setitimer(signal.ITIMER_REAL, 3.5, 3.5)
+        while libc.syscall({}, 0, None, None, None, left, None): say(left[0])
+        say()",
+        libc::SYS_pselect6
+    );
+    check(&code, "3.5 6; 7.0 3; 10.0");
+}
+
+#[test]
+fn a_child_reads_its_own_signals_from_an_inherited_signalfd() {
+    let code = "
+        load_libc(); signal.pthread_sigmask(signal.SIG_BLOCK, [15])
+        fd = os.dup(libc.signalfd(-1, longs(1 << 14), 0))
+        child = fork(lambda: (select.select([fd], [], []), sleep(1), say(os.read(fd, 128)[0])))
+        sleep(2); os.kill(child, 15); say(select.select([fd], [], [], 5)[0])";
+    check(code, "3.0 15; 7.0 []");
+}
+
+#[test]
+fn sigio_ends_a_sleep() {
+    let code = "
+        import fcntl; reader, writer = os.pipe()
+        signal.signal(signal.SIGIO, lambda *_: (say('ready'), os._exit(0)))
+        fcntl.fcntl(reader, fcntl.F_SETOWN, os.getpid()); fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
+        fork(lambda: (sleep(4), os.write(writer, b'a'), sleep(99))); sleep(50)";
+    check(code, "4.0 ready");
+}

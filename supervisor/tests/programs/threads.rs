@@ -71,3 +71,14 @@ fn a_shared_futex_may_have_different_addresses() {
             say(libc.sem_wait(first))";
     check(code, "8.0 0; 16.0 0");
 }
+
+#[test]
+fn a_signal_does_not_end_the_wait_for_a_mutex_with_priority_inheritance() {
+    let code = "
+        load_libc(); mutex, kind = longs(), longs()
+        libc.pthread_mutexattr_setprotocol(kind, 1); libc.pthread_mutex_init(mutex, kind)
+        thread(lambda: (libc.pthread_mutex_lock(mutex), sleep(9), libc.pthread_mutex_unlock(mutex)))
+        signal.signal(signal.SIGALRM, lambda *_: None); signal.alarm(3)
+        sleep(1); say(libc.pthread_mutex_lock(mutex))";
+    check(code, "9.0 0");
+}

@@ -7,7 +7,7 @@ use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
 use crate::harness::faults::{Chaos, Profile};
 use crate::harness::plan::Strictness;
-use crate::host::Clock;
+use crate::host::{Clock, Date};
 use clap::parser::ValueSource;
 use clap::{Args, FromArgMatches};
 use kafka::ids::Topic;
@@ -40,8 +40,9 @@ To test a service that reads `orders` and writes `invoices`, and then its fix:
     $ trial test found/billing-3.json -- python billing.py
 
 With --feed, COMMAND is a service: Trial starts, kills and restarts it. Without, COMMAND is a test that ends by itself.
-It finds the cluster in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS and TRIAL_CONTROL, its number in TRIAL_INSTANCE, and
-a temporary directory in TRIAL_DIR. In its arguments, {bootstrap}, {instance} and {dir} are replaced.
+It finds the cluster in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS and TRIAL_CONTROL, and its number in TRIAL_INSTANCE.
+All instances share the temporary directory in TRIAL_DIR, and each has its own in TRIAL_INSTANCE_DIR.
+In its arguments, {bootstrap}, {instance}, {dir} and {instance-dir} are replaced.
 With --user or --tls, it also gets KAFKA_SECURITY_PROTOCOL, and variables that begin with KAFKA_SASL_ or KAFKA_SSL_.
 Exit codes: 0 every seed is ok, 1 a seed failed, 2 bad input, 130 interrupted."
 )]
@@ -97,9 +98,15 @@ pub struct Test {
     /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
     pub without: Vec<&'static str>,
-    /// The clock that the command sees [default: virtual where that works, which is Linux on x86-64].
+    /// The clock that the command sees [default: virtual where that works, which is Linux on x86-64 and arm64].
     #[arg(long, value_enum)]
     pub(crate) clock: Option<Clock>,
+    /// The date at which virtual time begins, as in 2027-03-01 or 2027-03-01T12:30:00Z [default: 2026-01-01].
+    #[arg(long, value_name = "DATE", value_parser = Date::of_start)]
+    pub(crate) date: Option<Date>,
+    /// Refuse the command's connections to servers that it has not started itself. Needs virtual time.
+    #[arg(long)]
+    pub isolated: bool,
     /// Run every seed twice, and fail with the first difference. Without it, only failing seeds run twice.
     #[arg(long)]
     pub twice: bool,
@@ -194,6 +201,7 @@ impl Test {
             expire_on_exit: file.expire_on_exit,
             spare_timeouts: file.spare_timeouts,
             chaos: self.chaos.map(|profile| profile.name().to_owned()).or(file.chaos.clone()),
+            date: self.date.as_ref().map(Date::to_string).or(file.date.clone()),
         };
         if !service.is_fed() && (service.instances.is_some() || service.catch_up.is_some()) {
             let option = if service.instances.is_some() { "--instances" } else { "--catch-up" };

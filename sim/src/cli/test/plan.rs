@@ -2,15 +2,19 @@
 
 use super::arguments::Test;
 use crate::cli::out::Out;
-use crate::cli::served::Cluster;
+use crate::cli::served::{Cluster, DATE_IN_REAL_TIME};
 use crate::gateway::Listen;
+use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Profile};
-use crate::harness::plan::{Plan, ServicePlan, with_service};
+use crate::harness::plan::{Plan, ServicePlan, date_of, with_service};
 use crate::harness::search::{Search, Seeds};
-use crate::host::{Clock, supervised};
+use crate::host::{Clock, Date, Warn, supervised};
+use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
 use simulator::search::explore::parts::Part;
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 
 /// Returns the search for the program `name`, and prints the warnings about its options.
 pub(super) fn search<'a>(
@@ -35,7 +39,7 @@ pub(super) fn search<'a>(
         set: &arguments.settings.set,
     };
     let file = cluster.read()?;
-    let step = arguments.service(file.scenario.service().cloned())?;
+    let mut step = arguments.service(file.scenario.service().cloned())?;
     let (mut setup, ready) = cluster.setup(with_service(&file, step.clone()), out)?;
     let security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
@@ -50,6 +54,18 @@ pub(super) fn search<'a>(
     let profile =
         profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
     let clock = clock(arguments, out)?;
+    let mut date = date_of(&ready)?.unwrap_or(Date::DEFAULT);
+    if clock == Clock::Real && step.date.is_some() {
+        out.warnings(&[DATE_IN_REAL_TIME.to_owned()]);
+    }
+    if clock == Clock::Virtual
+        && let Some(valid) = first_valid_date(date, &security, out)
+    {
+        date = valid;
+        // A saved failure keeps the date.
+        step.date = Some(valid.to_string());
+        setup.scenario = with_service(&setup.scenario, step.clone());
+    }
     let chaos = Chaos { profile, without: arguments.without.iter().copied().collect() };
     out.warnings(chaos.warning().as_slice());
     // A profile that does not fit the cluster is refused before any seed runs.
@@ -65,6 +81,9 @@ pub(super) fn search<'a>(
             service,
             command: arguments.command.clone(),
             clock,
+            date,
+            is_isolated: arguments.isolated,
+            warn: warn_once(out),
             memory: arguments.memory << 20,
         },
         chaos,
@@ -98,18 +117,53 @@ fn default_jobs(clock: Clock) -> usize {
     }
 }
 
+/// Returns another date for the runs, if the certificates of `--tls` are not valid at `date`.
+fn first_valid_date(date: Date, security: &Security, out: &Out) -> Option<Date> {
+    let validity = security.validity.filter(|validity| !validity.includes(date))?;
+    let problem = format!("the certificates of `--tls` are not valid at the virtual date {date}");
+    let first = validity.from.max(Date::EARLIEST_START);
+    if !validity.includes(first) || !first.can_begin_a_run() {
+        out.warnings(&[format!(
+            "warning: {problem}, and there is no date at which a run could use them all"
+        )]);
+        return None;
+    }
+    out.warnings(&[format!(
+        "note: {problem}, so the runs begin at {first}, the first date at which they are"
+    )]);
+    Some(first)
+}
+
+/// Returns a function that prints each warning once, however many runs have it.
+fn warn_once(out: &Out) -> Warn {
+    let out = out.for_warnings();
+    let printed = Mutex::new(BTreeSet::new());
+    Arc::new(move |warning: &str| {
+        if printed.lock().expect("printing does not panic").insert(warning.to_owned()) {
+            out.warnings(&[harmless(warning).into()]);
+        }
+    })
+}
+
 /// Returns the clock that the options ask for, or else the virtual one if it works.
 fn clock(arguments: &Test, out: &Out) -> Result<Clock, Problem> {
+    let only_virtual = [
+        ("--twice", arguments.twice, "in real time, no run repeats exactly"),
+        ("--date", arguments.date.is_some(), "in real time, the command sees the machine's date"),
+        ("--isolated", arguments.isolated, "in real time, Trial does not see where the command connects"),
+        ("--clock virtual", arguments.clock == Some(Clock::Virtual), ""),
+    ];
+    let given = only_virtual.into_iter().find(|(_, is_given, _)| *is_given);
     if arguments.clock == Some(Clock::Real) {
-        if arguments.twice {
-            return Err(Problem::new("`--twice` needs the virtual clock")
-                .help("in real time, no run repeats exactly"));
-        }
-        return Ok(Clock::Real);
+        return match given {
+            Some((option, _, why)) => {
+                Err(Problem::new(format!("`{option}` needs the virtual clock")).help(why))
+            }
+            None => Ok(Clock::Real),
+        };
     }
     let Err(why) = supervised::check() else { return Ok(Clock::Virtual) };
-    if arguments.clock.is_some() || arguments.twice {
-        let option = if arguments.clock.is_some() { "--clock virtual" } else { "--twice" };
+    if let Some((option, ..)) = given {
         return Err(Problem::new(format!("`{option}` needs virtual time, which does not work here: {why}"))
             .help("without the option, the command runs in real time"));
     }

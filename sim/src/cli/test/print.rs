@@ -11,7 +11,7 @@ use crate::harness::checks::{Judged, Outcome};
 use crate::harness::history::{Fault, History};
 use crate::harness::plan::RemarkKind;
 use crate::harness::search::{Progress, Repeat, Results, Search, SeedResult, Shrinking, Shrunk};
-use crate::host::Clock;
+use crate::host::{Clock, Concern};
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
@@ -50,6 +50,9 @@ impl<'a> Printer<'a> {
     /// Returns a printer that also says with which command a fix is tested.
     pub fn for_command(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
         let mut words: Vec<String> = arguments.security.as_arguments().collect();
+        if arguments.isolated {
+            words.push("--isolated".to_owned());
+        }
         words.push("--".to_owned());
         words.extend(command_words(&arguments.command, &search.plan.security.users));
         Printer { again: Some(words.join(" ")), ..Printer::new(arguments, search, out) }
@@ -143,8 +146,14 @@ impl<'a> Printer<'a> {
 
     fn print_seed(&mut self, result: &SeedResult, history: &History, judged: &Judged) {
         for caveat in &history.caveats {
-            if !caveat.is_minor && self.caveats.insert(caveat.text.clone()) {
-                self.out.error(&format!("warning: a run may not repeat: {}\n", harmless(&caveat.text)));
+            let heading = match caveat.concern {
+                Concern::Repeat => "warning: a run may not repeat",
+                Concern::RefusedConnection | Concern::Sharing => "note",
+                // The host has warned of real data at once. The others matter only if something goes wrong.
+                Concern::RealData | Concern::Minor | Concern::RefusedCall => continue,
+            };
+            if self.caveats.insert(caveat.text.clone()) {
+                self.out.error(&format!("{heading}: {}\n", harmless(&caveat.text)));
             }
         }
         if self.arguments.format == Format::Json {
@@ -183,6 +192,8 @@ impl<'a> Printer<'a> {
             "clock": self.search.plan.clock,
             "repeats": result.repeats(),
             "difference": result.repeat.as_ref().and_then(Repeat::difference),
+            "differing_call": result.repeat.as_ref().and_then(Repeat::call),
+            "only_first_run_differs": result.repeat.as_ref().is_some_and(Repeat::is_only_first_different),
             "found": saved_scenario(result).map(|path| path.to_string_lossy()),
             "session": result.found.as_ref().map(|found| found.session.to_string_lossy()),
         })

@@ -1,6 +1,6 @@
 //! The directory of `--tls`: reads its certificates, or creates them with a certificate authority of its own.
 
-use super::der;
+use super::der::{self, Validity};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,
@@ -48,13 +48,9 @@ impl Certificates {
             let files = generate(host).map_err(|error| cannot(std::io::Error::other(error)))?;
             create(&directory, &files).map_err(cannot)?;
         }
-        let all = |bytes: &[u8]| match CertificateDer::pem_slice_iter(bytes).collect::<Result<Vec<_>, _>>()? {
-            all if all.is_empty() => Err(pem::Error::NoItemsFound),
-            all => Ok(all),
-        };
         Ok(Certificates {
-            authorities: read(&directory.join(AUTHORITY), "certificate", all)?,
-            chain: read(&directory.join(CERTIFICATE), "certificate", all)?,
+            authorities: read(&directory.join(AUTHORITY), "certificate", all_in)?,
+            chain: read(&directory.join(CERTIFICATE), "certificate", all_in)?,
             key: read(&directory.join(KEY), "unencrypted private key", PrivateKeyDer::from_pem_slice)?,
             directory,
         })
@@ -62,6 +58,28 @@ impl Certificates {
 
     pub fn authority_file(&self) -> PathBuf {
         self.directory.join(AUTHORITY)
+    }
+
+    /// Returns when the brokers' certificate and its issuers are all valid.
+    pub fn validity_of_brokers(&self) -> Option<Validity> {
+        self.validity_of(&self.chain)
+    }
+
+    /// Returns when that is so for the client's certificate too, if the directory has one.
+    pub fn validity(&self) -> Option<Validity> {
+        let of_client =
+            read(&self.directory.join(CLIENT_CERTIFICATE), "certificate", all_in).unwrap_or_default();
+        self.validity_of_brokers().into_iter().chain(self.validity_of(&of_client)).reduce(Validity::and)
+    }
+
+    fn validity_of(&self, chain: &[CertificateDer<'_>]) -> Option<Validity> {
+        let last = chain.last()?;
+        // The file may have other authorities, and earlier certificates of this one.
+        let issuers = self.authorities.iter().filter(|authority| der::names_as_issuer(last, authority));
+        let of_issuer =
+            issuers.filter_map(|issuer| der::validity(issuer).ok()).max_by_key(|valid| valid.until);
+        let of_chain = chain.iter().filter_map(|certificate| der::validity(certificate).ok());
+        of_chain.chain(of_issuer).reduce(Validity::and)
     }
 
     /// Returns the error for certificates that can be read, but that TLS does not accept.
@@ -102,6 +120,11 @@ impl Certificates {
             )
         })
     }
+}
+
+fn all_in(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, pem::Error> {
+    let all: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(pem).collect::<Result<_, _>>()?;
+    if all.is_empty() { Err(pem::Error::NoItemsFound) } else { Ok(all) }
 }
 
 fn read<T>(path: &Path, what: &str, parse: impl Fn(&[u8]) -> Result<T, pem::Error>) -> Result<T, Problem> {

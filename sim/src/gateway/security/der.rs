@@ -1,7 +1,8 @@
-//! The two ASN.1 structures that the TLS libraries do not offer: a certificate's subject as text, and a trust store.
+//! The ASN.1 structures that the TLS libraries do not offer: a certificate's names and validity, and a trust store.
 
+use crate::host::Date;
 use yasna::models::{ObjectIdentifier, TaggedDerValue};
-use yasna::tags::{TAG_IA5STRING, TAG_PRINTABLESTRING, TAG_TELETEXSTRING, TAG_UTF8STRING};
+use yasna::tags::{TAG_IA5STRING, TAG_PRINTABLESTRING, TAG_TELETEXSTRING, TAG_UTCTIME, TAG_UTF8STRING};
 use yasna::{ASN1Result, BERReader, DERWriter, Tag};
 
 /// The attribute types that RFC 2253 writes as a word.
@@ -23,14 +24,66 @@ const X509_CERTIFICATE: &[u64] = &[1, 2, 840, 113_549, 1, 9, 22, 1];
 const TRUSTED_FOR: &[u64] = &[2, 16, 840, 1, 113_894, 746_875, 1, 1];
 const ANY_PURPOSE: &[u64] = &[2, 5, 29, 37, 0];
 
+/// The positions of fields in an X.509 version 3 certificate, after its version, serial number and algorithm.
+const ISSUER: usize = 3;
+const VALIDITY: usize = 4;
+const SUBJECT: usize = 5;
+
+/// The dates at which certificates are valid. There are none if `from` is after `until`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Validity {
+    pub from: Date,
+    pub until: Date,
+}
+
+impl Validity {
+    pub fn includes(self, date: Date) -> bool {
+        (self.from..=self.until).contains(&date)
+    }
+
+    pub(super) fn and(self, other: Validity) -> Validity {
+        Validity { from: self.from.max(other.from), until: self.until.min(other.until) }
+    }
+}
+
+impl std::fmt::Display for Validity {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "from {} to {}", self.from, self.until)
+    }
+}
+
+fn element(sequence: &[u8], index: usize) -> ASN1Result<Vec<u8>> {
+    let elements = yasna::parse_der(sequence, |all| all.collect_sequence_of(|one| one.read_der()))?;
+    Ok(elements.into_iter().nth(index).unwrap_or_default())
+}
+
+/// Returns a field of the signed part of a certificate.
+fn field(certificate: &[u8], index: usize) -> ASN1Result<Vec<u8>> {
+    element(&element(certificate, 0)?, index)
+}
+
+/// Returns whether `certificate` names the subject of `authority` as its issuer.
+pub(super) fn names_as_issuer(certificate: &[u8], authority: &[u8]) -> bool {
+    field(certificate, ISSUER).is_ok_and(|issuer| field(authority, SUBJECT) == Ok(issuer))
+}
+
+pub(super) fn validity(certificate: &[u8]) -> ASN1Result<Validity> {
+    let date = |reader: BERReader<'_, '_>| {
+        let time = if reader.lookahead_tag()? == TAG_UTCTIME {
+            *reader.read_utctime()?.datetime()
+        } else {
+            *reader.read_generalized_time()?.datetime()
+        };
+        Ok(Date(time.unix_timestamp()))
+    };
+    yasna::parse_der(&field(certificate, VALIDITY)?, |reader| {
+        reader.read_sequence(|both| Ok(Validity { from: date(both.next())?, until: date(both.next())? }))
+    })
+}
+
 /// Returns the subject of an X.509 version 3 certificate as Java's `X500Principal` writes it (RFC 2253).
 pub(super) fn subject(certificate: &[u8]) -> ASN1Result<String> {
-    let field = |sequence: &[u8], index: usize| {
-        let fields = yasna::parse_der(sequence, |all| all.collect_sequence_of(|one| one.read_der()))?;
-        Ok(fields.into_iter().nth(index).unwrap_or_default())
-    };
-    // The subject follows the version, the serial number, the algorithm, the issuer and the validity.
-    let subject = field(certificate, 0).and_then(|signed| field(&signed, 5))?;
+    let subject = field(certificate, SUBJECT)?;
     let part = |part: BERReader<'_, '_>| Ok(part.collect_set_of(attribute)?.join("+"));
     let mut parts = yasna::parse_der(&subject, |all| all.collect_sequence_of(part))?;
     parts.reverse();

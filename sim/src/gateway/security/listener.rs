@@ -1,11 +1,16 @@
 //! What a broker's port accepts, and why it has refused a client.
 
 use super::certificates::Certificates;
-use super::der;
+use super::der::{self, Validity};
 use super::logins::Protocol;
+use crate::host::Date;
 use kafka::config::{ClientCertificates, SecurityConfig};
+use rustls::pki_types::UnixTime;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
-use rustls::{AlertDescription, Error, InvalidMessage, RootCertStore, ServerConfig, ServerConnection};
+use rustls::time_provider::TimeProvider;
+use rustls::{
+    AlertDescription, CertificateError, Error, InvalidMessage, RootCertStore, ServerConfig, ServerConnection,
+};
 use simulator::scenarios::problem::Problem;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,10 +22,18 @@ const TLS_HELLO: [u8; 2] = [22, 3];
 
 pub(in crate::gateway) struct Listener {
     pub protocol: Protocol,
-    pub tls: Option<Arc<ServerConfig>>,
+    tls: Option<ServerConfig>,
+    /// When the brokers' certificate is valid, with TLS.
+    validity: Option<Validity>,
     /// The file that clients must trust, with TLS.
     authority: Option<PathBuf>,
     config: SecurityConfig,
+}
+
+impl TimeProvider for Date {
+    fn current_time(&self) -> Option<UnixTime> {
+        Some(UnixTime::since_unix_epoch(Date(0).until(*self)))
+    }
 }
 
 impl Listener {
@@ -32,12 +45,25 @@ impl Listener {
         let tls = |it: &Certificates| {
             server_config(it, config.client_certificates).map_err(|error| it.unusable(error))
         };
-        let tls = certificates.map(tls).transpose()?.map(Arc::new);
+        let tls = certificates.map(tls).transpose()?;
         config.check_mapping_rules().map_err(|what| {
             Problem::new(what)
                 .help("expected rules such as RULE:^CN=(.*?),.*$/$1/L or DEFAULT, separated by commas")
         })?;
-        Ok(Listener { protocol, tls, authority: certificates.map(Certificates::authority_file), config })
+        Ok(Listener {
+            protocol,
+            tls,
+            validity: certificates.and_then(Certificates::validity_of_brokers),
+            authority: certificates.map(Certificates::authority_file),
+            config,
+        })
+    }
+
+    /// Begins TLS, if the listener has it, for a client that sees this date.
+    pub fn accept_tls(&self, date: Date) -> Option<ServerConnection> {
+        let mut config = self.tls.clone()?;
+        config.time_provider = Arc::new(date);
+        Some(ServerConnection::new(Arc::new(config)).expect("the configuration is valid"))
     }
 
     /// Checks the size with which a frame begins.
@@ -71,11 +97,34 @@ impl Listener {
         Ok(Some(self.config.user_of_certificate(&subject)?.into()))
     }
 
-    /// Returns why TLS has failed, and what the user can do.
-    pub fn explain(&self, error: &Error) -> String {
+    /// Returns why TLS has failed at this date, and what the user can do.
+    pub fn explain(&self, error: &Error, date: Date) -> String {
         use AlertDescription::{BadCertificate, CertificateUnknown, DecryptError, UnknownCA};
         let authority = self.authority.as_ref().expect("the listener has TLS").display();
+        // Most clients send the same alert for a wrong date as for an unknown authority.
+        if let Error::AlertReceived(_) = error
+            && let Some(validity) = self.validity.filter(|validity| !validity.includes(date))
+        {
+            return format!(
+                "a client has rejected the brokers' certificate, because it is valid {validity}, and the date is {date}"
+            );
+        }
+        let wrong_date = |limit: &str, time: &UnixTime| {
+            let limit = format!("{limit} {}", Date(time.as_secs() as i64));
+            format!("a client's certificate is valid only {limit}, and the date is {date}")
+        };
         match error {
+            Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
+                wrong_date("from", not_before)
+            }
+            Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+                wrong_date("until", not_after)
+            }
+            Error::AlertReceived(AlertDescription::CertificateExpired) => {
+                format!(
+                    "a client has rejected the brokers' certificate or its issuer as expired. The date is {date}"
+                )
+            }
             Error::InvalidMessage(InvalidMessage::InvalidContentType) => self.protocol.other_than_tls(),
             Error::AlertReceived(BadCertificate | CertificateUnknown | DecryptError | UnknownCA) => {
                 format!("a client has rejected the brokers' certificate. It must trust {authority}")

@@ -1,9 +1,13 @@
 //! What a session knows of SASL and TLS: the protocol of its listener, and tokens without their secrets.
 
+use crate::host::Date;
 use kafka::messages::sasl_authenticate::Claim;
 use kafka::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+
+/// How long before its issue a simulated broker accepts a token, because its clock can be behind that of a real client.
+const EARLIEST_TOKEN_MILLIS: i64 = 600_000;
 
 /// The `security.protocol` of the brokers' listener for real clients.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
@@ -54,6 +58,21 @@ pub(crate) struct Login {
     /// The `client.id` and the version of the SaslAuthenticate request. `None` for a token without a request header.
     pub header: Option<(Arc<str>, i16)>,
     pub claim: Claim,
+}
+
+impl Login {
+    /// Returns why a broker refuses the token at this date, if the date is the reason.
+    pub fn why_not_valid_at(&self, date: Timestamp) -> Option<String> {
+        let Claim::Token { issued, expires, .. } = &self.claim else { return None };
+        let problem = match issued {
+            _ if *expires <= date => format!("has expired at {}", Date::from_millis(expires.0)),
+            Some(issued) if issued.0 > date.0 + EARLIEST_TOKEN_MILLIS => {
+                format!("is issued at {}", Date::from_millis(issued.0))
+            }
+            _ => return None,
+        };
+        Some(format!("a client's OAUTHBEARER token {problem}, and the date is {}", Date::from_millis(date.0)))
+    }
 }
 
 /// The JSON form of a [`Login`].

@@ -5,7 +5,7 @@
 //! |----------------|--------------------------------------------------------------------------------|
 //! | `users`        | the users of `--user` and `--users`                                            |
 //! | `certificates` | the directory of `--tls`                                                       |
-//! | `der`          | the subject of a certificate, and a trust store for Java                       |
+//! | `der`          | the names and dates of a certificate, and a trust store                        |
 //! | `listener`     | what a broker's port accepts, and why it has refused a client                  |
 //! | `gate`         | takes the secrets out of the frames of a connection, and answers its tokens    |
 //! | `logins`       | the protocol of a listener, and tokens without their secrets                   |
@@ -23,6 +23,7 @@ mod scram;
 mod tokens;
 mod users;
 
+pub(crate) use der::Validity;
 pub(crate) use gate::{Checked, Gate};
 pub(crate) use hiding::without_secret_settings;
 pub(super) use listener::Listener;
@@ -45,6 +46,8 @@ pub(crate) struct Security {
     listeners: BTreeMap<BrokerId, Arc<Listener>>,
     /// The variables that tell the user's command how to connect.
     pub environment: Vec<(&'static str, OsString)>,
+    /// When the certificates of `--tls` are valid.
+    pub validity: Option<Validity>,
     pub warnings: Vec<String>,
 }
 
@@ -80,6 +83,7 @@ impl Security {
         };
         Ok(Security {
             listeners: brokers.into_iter().map(listener).collect::<Result<_, Problem>>()?,
+            validity: certificates.as_ref().and_then(Certificates::validity),
             warnings: Vec::from_iter(certificates.and_then(|certificates| certificates.missing_name(host))),
             users,
             environment,

@@ -7,6 +7,7 @@ use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::checks::{Failure, Judged, Outcome, Unjudged};
 use crate::harness::history::{ClusterHistory, History};
 use crate::harness::plan::RemarkKind;
+use crate::host::{Caveat, Concern};
 use simulator::observers::trace::layout::{abbreviated, counted};
 use simulator::search::why::failure::Failure as KafkaFailure;
 use simulator::simulation::incidents::{Incident, What};
@@ -23,6 +24,9 @@ const OTHER_GUARANTEES: &str = "if the service filters, batches or fans out on p
 
 /// The most failures of Kafka in one run whose cause is searched.
 const MOST_FLAWS: usize = 3;
+
+/// The most differences from real time that a failure lists.
+const MOST_CAVEATS: usize = 5;
 
 /// The most characters of a line of output that a passing run quotes.
 const LONGEST_LINE: usize = 200;
@@ -74,9 +78,7 @@ impl Report {
                     judged.cluster + 1
                 ));
             }
-            if let Some(caveat) = history.caveats.iter().find(|caveat| !caveat.is_minor) {
-                lines.push(format!("`--clock real` shows whether it matters that {}", caveat.text));
-            }
+            lines.extend(about_virtual_time(&history.caveats));
         }
         lines.extend(cluster.kafka_failures.iter().take(MOST_FLAWS).map(|failure| flaw(failure, cluster)));
         lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
@@ -118,6 +120,22 @@ impl Report {
         }
         Report { headline: failure.message.clone(), lines, explanation }
     }
+}
+
+/// Returns how a failed run differed from one in real time.
+fn about_virtual_time(caveats: &[Caveat]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for caveat in caveats {
+        match caveat.concern {
+            Concern::Repeat | Concern::RealData | Concern::RefusedCall => {
+                lines.push(format!("`--clock real` shows whether it matters that {}", caveat.text));
+            }
+            Concern::RefusedConnection => lines.push(caveat.text.clone()),
+            Concern::Sharing | Concern::Minor => {}
+        }
+    }
+    lines.truncate(MOST_CAVEATS);
+    lines
 }
 
 /// Returns what a run without a failure has checked.

@@ -5,6 +5,7 @@ use super::profile::Profile;
 use super::{settings, steps};
 use crate::harness::history::Fault;
 use crate::harness::plan::{Plan, Role, Setup, with_service};
+use crate::host::Date;
 use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
 use simulator::scenarios::file::{Scenario, Verdict};
@@ -106,8 +107,14 @@ impl Schedule {
         }
     }
 
-    pub fn later_by(&self) -> Duration {
-        if matches!(self.faults, Faults::Removed(Timing::Shifted)) { DATE_SHIFT } else { Duration::ZERO }
+    /// Returns the date at which a run in virtual time begins.
+    pub fn date(&self, plan: &Plan) -> Date {
+        if !matches!(self.faults, Faults::Removed(Timing::Shifted)) {
+            return plan.date;
+        }
+        // The certificates must stay valid for the run.
+        let room = plan.security.validity.map_or(Duration::MAX, |valid| plan.date.until(valid.until) / 2);
+        plan.date.after(DATE_SHIFT.min(room))
     }
 
     /// Returns the settings that the cluster gets in addition to the user's.

@@ -5,11 +5,11 @@ mod setup;
 mod strictness;
 
 pub(crate) use service::{Role, ServicePlan, WrittenFaults};
-pub(crate) use setup::{Setup, brokers_of, strictness_of, with_service};
+pub(crate) use setup::{Setup, brokers_of, date_of, strictness_of, with_service};
 pub(crate) use strictness::{RemarkKind, Strictness};
 
 use crate::gateway::security::Security;
-use crate::host::Clock;
+use crate::host::{Clock, Date, Warn};
 use std::ffi::OsString;
 
 /// What all runs of one `trial test` have in common.
@@ -21,6 +21,12 @@ pub(crate) struct Plan {
     /// The program and its arguments.
     pub command: Vec<OsString>,
     pub clock: Clock,
+    /// The date at which a run in virtual time begins.
+    pub date: Date,
+    /// Whether connections to servers outside the run are refused.
+    pub is_isolated: bool,
+    /// Prints a warning that cannot wait for the end of a run.
+    pub warn: Warn,
     /// The resident memory of this process, in bytes, from which clusters refuse new records.
     pub memory: u64,
 }

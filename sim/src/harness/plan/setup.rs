@@ -2,10 +2,10 @@
 
 use super::strictness::Strictness;
 use crate::gateway::security::Protocol;
+use crate::host::Date;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::wire::Address;
-use serde_json::Value;
 use simulator::observers::checkers::external::{FailOn, RecordId};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::given::Given;
@@ -48,27 +48,16 @@ impl Setup {
     pub fn validate(&self) -> Result<ValidScenario, Problem> {
         let ready = validate_served(self.scenario.clone(), Some(&self.era), &self.set)?;
         strictness_of(&ready)?;
-        check_ids_of_feeds(&ready)?;
+        date_of(&ready)?;
         Ok(ready)
     }
 }
 
-/// Checks that the records of different feeds have different ids. Each feed counts `{number}` from 0.
-fn check_ids_of_feeds(ready: &ValidScenario) -> Result<(), Problem> {
-    let Some(service) = ready.scenario().service().filter(|service| service.fed().count() > 1) else {
-        return Ok(());
-    };
-    let RecordId::Field(path) = service.record_id() else { return Ok(()) };
-    let id_in = |template: &str, id: &str| {
-        let value: Value =
-            serde_json::from_str(&template.replace("{number}", "1").replace("{id}", id)).ok()?;
-        value.get(&path).or_else(|| path.split('.').try_fold(&value, |outer, name| outer.get(name))).cloned()
-    };
-    if service.values.0.iter().any(|template| id_in(template, "one-1") == id_in(template, "other-1")) {
-        let problem = Problem::new(format!("the fed topics would have the same ids in the field `{path}`"));
-        return Err(problem.help("put {id} into that field"));
-    }
-    Ok(())
+/// Reads `date` of a scenario's `service` step.
+pub(crate) fn date_of(ready: &ValidScenario) -> Result<Option<Date>, Problem> {
+    let text = ready.scenario().service().and_then(|service| service.date.as_deref());
+    let date = text.map(Date::of_start).transpose();
+    date.map_err(|what| Problem::new(format!("`date` in the `service` step: {what}")))
 }
 
 /// Reads `fail_on` of a scenario's `service` step.

@@ -79,11 +79,14 @@ impl<'a> Instances<'a> {
         if let Process::Running(_) = instance.process {
             return Ok(());
         }
-        let command = program.command(id, &instance.addresses, gateway.security);
-        let started = program.open_output(id).and_then(|output| gateway.host.spawn(command, output));
-        let process = started.map_err(|error| {
+        let cannot_start = |error: std::io::Error| {
             Problem::new(format!("the command `{}` cannot be started: {error}", program.name().display()))
-        })?;
+        };
+        let alias = gateway.host.alias_of_directory();
+        let command =
+            program.command(id, &instance.addresses, gateway.security, alias).map_err(cannot_start)?;
+        let output = program.open_output(id).map_err(cannot_start)?;
+        let process = gateway.host.spawn(command, output, id.0.into()).map_err(cannot_start)?;
         instance.process = Process::Running(process);
         self.owners.insert(process, id);
         Ok(())

@@ -1,5 +1,6 @@
 //! The processes of the user's command: when each starts and which signals it gets, and its environment and output.
 
+mod directory;
 mod instances;
 mod output;
 mod program;

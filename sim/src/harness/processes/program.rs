@@ -1,5 +1,6 @@
 //! The user's command as instances run it: its arguments, its environment, and where its output goes.
 
+use super::directory::RunDirectory;
 use crate::gateway::Addresses;
 use crate::gateway::security::{Security, Users};
 use crate::harness::history::Printed;
@@ -14,9 +15,6 @@ use tempfile::{Builder, TempDir};
 
 /// The most bytes at the end of an instance's output that are read for a message.
 const TAIL_BYTES: u64 = 16 << 10;
-
-/// The name of the directory in `TRIAL_DIR`.
-const DATA: &str = "data";
 
 /// The number of lines at the end of an instance's output that a history keeps.
 const LAST_LINES: usize = 12;
@@ -53,21 +51,13 @@ fn replaced(word: &OsStr, placeholder: &str, value: &str) -> OsString {
     parts.join(&variable).into()
 }
 
-/// Creates a temporary directory. Its name is the same in each run of a seed, unless another run is using it.
-fn directory_of(seed: u64) -> io::Result<TempDir> {
-    let mut all = (0..)
-        .map(|number| Builder::new().prefix(&format!("trial-{seed}-{number:02}")).rand_bytes(0).tempdir());
-    all.find(|one| !one.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AlreadyExists))
-        .expect("a name is free")
-}
-
 /// The command of a service or test, and the temporary directory of one run of it.
 pub(crate) struct Program {
     words: Vec<OsString>,
     /// Has the output and the recording.
     directory: TempDir,
-    /// Has the program's own directory, until the run is over.
-    data: Option<TempDir>,
+    /// Has the program's own files, until the run is over.
+    data: Option<RunDirectory>,
     output: Output,
 }
 
@@ -77,13 +67,16 @@ impl Program {
     pub fn new(words: &[OsString], seed: u64, output: Output) -> Result<Program, Problem> {
         let create = || {
             let directory = Builder::new().prefix("trial-").tempdir()?;
-            let data = directory_of(seed)?;
-            std::fs::create_dir(data.path().join(DATA))?;
+            let data = RunDirectory::create(seed)?;
             Ok(Program { words: words.to_vec(), directory, data: Some(data), output })
         };
         create().map_err(|error: io::Error| {
             Problem::new(format!("no temporary directory can be created: {error}"))
         })
+    }
+
+    pub fn data(&self) -> &RunDirectory {
+        self.data.as_ref().expect("the run is not over")
     }
 
     /// Removes the program's own directory, so that the next run of the seed gets the same path.
@@ -94,6 +87,11 @@ impl Program {
     /// Returns the path for the recording of the run, which is removed with this value.
     pub fn session_file(&self) -> PathBuf {
         self.directory.path().join("session")
+    }
+
+    /// Returns the path for the system calls of the run, which is removed with this value.
+    pub fn trace_file(&self) -> PathBuf {
+        self.directory.path().join("calls")
     }
 
     /// Returns the file with the output of all processes of an instance.
@@ -134,27 +132,33 @@ impl Program {
         })
     }
 
-    /// Returns the command for one process of an instance.
+    /// Returns the command for one process of an instance. `alias` is the path at which it sees the run's directory.
     pub(super) fn command(
         &self,
         instance: InstanceId,
         addresses: &Addresses,
         security: &Security,
-    ) -> Command {
+        alias: Option<&Path>,
+    ) -> io::Result<Command> {
         let number = instance.0.to_string();
-        let data = self.data.as_ref().expect("the run is not over").path().join(DATA);
-        let data = data.to_string_lossy();
-        let bootstrap = addresses.bootstrap();
+        let seen = alias.unwrap_or(self.data().path());
+        let shared = seen.join(RunDirectory::SHARED);
+        let own = seen.join(self.data().of_instance(instance)?);
+        let values = [
+            ("{bootstrap}", addresses.bootstrap()),
+            ("{instance}", number.clone()),
+            ("{dir}", shared.to_string_lossy().into_owned()),
+            ("{instance-dir}", own.to_string_lossy().into_owned()),
+        ];
         let mut words = self.words.clone();
         for word in &mut words {
-            for (placeholder, value) in
-                [("{bootstrap}", &*bootstrap), ("{instance}", &number), ("{dir}", &data)]
-            {
+            for (placeholder, value) in &values {
                 *word = replaced(word, placeholder, value);
             }
         }
         let mut command = command_for(&words, addresses, security);
-        command.env("TRIAL_INSTANCE", &number).env("TRIAL_DIR", &*data).stdin(Stdio::null());
+        command.env("TRIAL_INSTANCE", &number).env("TRIAL_DIR", shared).env("TRIAL_INSTANCE_DIR", own);
+        command.stdin(Stdio::null());
         // Python buffers what it prints to a file, and a kill would lose it.
         if self.output == Output::Captured {
             command.env("PYTHONUNBUFFERED", "1");
@@ -162,7 +166,7 @@ impl Program {
         // `go test` would otherwise report the result of the first seed for all others.
         let flags = std::env::var("GOFLAGS").unwrap_or_default();
         command.env("GOFLAGS", format!("-count=1 {flags}").trim_end());
-        command
+        Ok(command)
     }
 
     /// Opens the file for the output of an instance, if its output is captured.

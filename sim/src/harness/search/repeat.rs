@@ -1,15 +1,16 @@
-//! Compares two runs of one seed in virtual time, and names their first difference.
+//! Runs a seed again in virtual time, and names the first difference between its runs.
 
 use crate::harness::checks::excerpts;
 use crate::harness::checks::{Judged, Outcome};
 use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::run::Run;
 use crate::harness::simulated::file::SessionFile;
-use crate::host::Caveat;
+use crate::host::{CallDifference, Caveat, Concern, supervised};
 use kafka::collections::Collect;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use simulator::observers::trace::layout::abbreviated;
+use simulator::scenarios::problem::Problem;
 use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
@@ -17,56 +18,161 @@ use std::io::{BufRead, BufReader};
 /// The most characters that are quoted of a line or a list of steps.
 const LONGEST_QUOTE: usize = 100;
 
-/// What the second run of a seed has shown.
-pub enum Repeat {
-    /// The runs have the same hash and result. What the programs have printed may still differ, as this says.
-    Same(Option<String>),
-    /// The first difference, and what may have caused it.
-    Differs { difference: String, caveats: Vec<Caveat> },
+const ONLY_FIRST_DIFFERS: &str =
+    "only the first of three runs differed, as when it fills a cache; this is the result of the other two";
+
+/// What further runs of a seed have shown.
+pub(crate) enum Repeat {
+    /// The runs have the same hash and result.
+    Same {
+        /// How what the programs have printed differs.
+        output: Option<String>,
+        /// How the first run differs, if only the second and the third are the same.
+        first_run: Option<Difference>,
+    },
+    Differs {
+        difference: Difference,
+        caveats: Vec<Caveat>,
+        /// The outcome of the second and the third run, if they are the same and lack the failure of the first.
+        later: Option<Outcome>,
+    },
+}
+
+/// Where two runs first differ.
+pub(crate) struct Difference {
+    /// The first input of the cluster that differs, in words.
+    pub input: String,
+    /// The first system call that differs, if both runs were traced.
+    call: Option<CallDifference>,
+}
+
+/// Runs the seed of `run` again, and a third time if the second run differs. If only the first run differs, as after
+/// it has filled a cache, the second takes its place. Returns `None` if the second run was cancelled.
+///
+/// # Errors
+/// Those of `run_again`.
+pub(super) fn check(
+    run: &mut Run,
+    judged: &mut Judged,
+    run_again: &dyn Fn() -> Result<Option<Run>, Problem>,
+) -> Result<Option<Repeat>, Problem> {
+    let Some(second) = run_again()? else { return Ok(None) };
+    let second_judged = Judged::of(&second.history);
+    if run.history.hash() == second.history.hash() && judged.outcome == second_judged.outcome {
+        return Ok(Some(Repeat::Same { output: in_outputs([run, &second]), first_run: None }));
+    }
+    let mut difference = Difference::of([run, &second]);
+    let mut later = None;
+    if let Some(third) = run_again()? {
+        let is_settled = second.history.hash() == third.history.hash()
+            && second_judged.outcome == Judged::of(&third.history).outcome;
+        // A failure is reported even if only the first run has it.
+        let has_own_failure = judged.outcome.is_failure() && judged.outcome != second_judged.outcome;
+        if is_settled && has_own_failure {
+            later = Some(second_judged.outcome);
+        } else if is_settled {
+            let output = in_outputs([&second, &third]);
+            *run = second;
+            *judged = second_judged;
+            return Ok(Some(Repeat::Same { output, first_run: Some(difference) }));
+        } else if difference.call.is_none() {
+            difference = Difference::of([&second, &third]);
+        }
+    }
+    Ok(Some(Repeat::Differs { difference, caveats: run.history.caveats.clone(), later }))
+}
+
+impl Difference {
+    fn of(runs: [&Run; 2]) -> Difference {
+        let [one, other] = runs.map(|run| run.program.trace_file());
+        Difference {
+            input: in_inputs(runs).unwrap_or("no recorded request shows where".to_owned()),
+            call: supervised::first_differing_call([&one, &other]),
+        }
+    }
+
+    /// Returns the first system call that differs, in words.
+    pub fn call(&self) -> Option<String> {
+        let call = self.call.as_ref()?;
+        Some(format!("in instance {}, {}", call.container, call.description))
+    }
+
+    fn lines_about_calls(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some(call) = self.call() {
+            lines.push(format!("the first system call that differs: {call}"));
+        }
+        if let Some(CallDifference { varying, .. }) = &self.call
+            && !varying.is_empty()
+        {
+            lines.push(format!(
+                "before that call, these had other results, which often has no effect: {}",
+                varying.join(", ")
+            ));
+        }
+        lines
+    }
 }
 
 impl Repeat {
-    /// `outcome` is that of the first run.
-    pub fn of(first: &Run, outcome: Outcome, second: &Run) -> Repeat {
-        if first.history.hash() == second.history.hash() && Judged::of(&second.history).outcome == outcome {
-            return Repeat::Same(
-                first.program.instances().find_map(|instance| in_output([first, second], instance)),
-            );
-        }
-        let difference = in_inputs([first, second]).unwrap_or("no recorded request shows where".to_owned());
-        Repeat::Differs { difference, caveats: first.history.caveats.clone() }
-    }
-
     pub fn is_same(&self) -> bool {
-        matches!(self, Repeat::Same(_))
+        matches!(self, Repeat::Same { .. })
     }
 
     /// Returns the first difference, which may be only in the output.
     pub fn difference(&self) -> Option<&str> {
         match self {
-            Repeat::Same(output) => output.as_deref(),
-            Repeat::Differs { difference, .. } => Some(difference),
+            Repeat::Same { output, .. } => output.as_deref(),
+            Repeat::Differs { difference, .. } => Some(&difference.input),
         }
+    }
+
+    /// Returns the first system call that differs, even if that is only so in the first run.
+    pub fn call(&self) -> Option<String> {
+        match self {
+            Repeat::Same { first_run, .. } => first_run.as_ref()?.call(),
+            Repeat::Differs { difference, .. } => difference.call(),
+        }
+    }
+
+    /// Returns whether the second and the third run were the same, and the first was not.
+    pub fn is_only_first_different(&self) -> bool {
+        matches!(self, Repeat::Same { first_run: Some(_), .. } | Repeat::Differs { later: Some(_), .. })
     }
 
     /// Returns the result in words, with what may have prevented a repeat.
     pub fn lines(&self, seed: u64) -> Vec<String> {
+        let mut lines = Vec::new();
         match self {
-            Repeat::Same(None) => vec![format!("repeats exactly with --seed {seed}")],
-            Repeat::Same(Some(output)) => {
-                vec![format!("repeats with --seed {seed}, but {output}")]
-            }
-            Repeat::Differs { difference, caveats } => {
-                let mut causes: Vec<&str> = caveats.iter().map(|caveat| &*caveat.text).collect();
-                if causes.is_empty() {
-                    causes.push(
-                        "the program may depend on files that have changed, or on the processor's randomness",
-                    );
+            Repeat::Same { output, first_run } => {
+                lines.push(match output {
+                    None => format!("repeats exactly with --seed {seed}"),
+                    Some(output) => format!("repeats with --seed {seed}, but {output}"),
+                });
+                if let Some(difference) = first_run {
+                    lines.push(ONLY_FIRST_DIFFERS.to_owned());
+                    lines.extend(difference.lines_about_calls());
                 }
-                let causes = causes.into_iter().map(|cause| format!("a possible cause: {cause}"));
-                [format!("does NOT repeat: {difference}")].into_iter().chain(causes).collect()
+            }
+            Repeat::Differs { difference, caveats, later } => {
+                lines.push(format!("does NOT repeat: {}", difference.input));
+                if let Some(outcome) = later {
+                    let result = if outcome.is_failure() { "fail in another way" } else { "do not fail" };
+                    lines.push(format!("the second and the third run are the same, and {result}"));
+                }
+                lines.extend(difference.lines_about_calls());
+                let is_cause = |caveat: &&Caveat| {
+                    !matches!(caveat.concern, Concern::RefusedCall | Concern::RefusedConnection)
+                };
+                lines.extend(
+                    caveats
+                        .iter()
+                        .filter(is_cause)
+                        .map(|caveat| format!("it may matter that {}", caveat.text)),
+                );
             }
         }
+        lines
     }
 }
 
@@ -79,6 +185,11 @@ fn first_difference<T>(
         Some([one.next(), other.next()]).filter(|pair| pair.iter().any(Option::is_some))
     });
     pairs.enumerate().find(|(_, pair)| !matches!(pair, [Some(one), Some(other)] if is_same(one, other)))
+}
+
+/// Returns how the output of any instance differs.
+fn in_outputs(runs: [&Run; 2]) -> Option<String> {
+    runs[0].program.instances().find_map(|instance| in_output(runs, instance))
 }
 
 /// Returns how the output of an instance differs.
@@ -120,7 +231,7 @@ fn in_inputs(runs: [&Run; 2]) -> Option<String> {
                 first_difference([frame.iter(), second.iter()], |a, b| a == b).unwrap_or_default();
             format!("in both runs {one}, but they differ from its byte {byte} on")
         }
-        _ => format!("in the first run {one}, and in the second {other}"),
+        _ => format!("in one run {one}, and in the next {other}"),
     })
 }
 

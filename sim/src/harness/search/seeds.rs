@@ -1,7 +1,7 @@
 //! Runs the seeds of a search side by side, and then shrinks the first failure of each kind.
 
 use super::found::{self, Found};
-use super::repeat::Repeat;
+use super::repeat;
 use super::results::{Progress, Results, SeedResult, Shrinking};
 use super::shrink::{Shrinker, repeated};
 use super::without_faults::WithoutFaults;
@@ -11,7 +11,7 @@ use crate::harness::explain::{Explanation, Report};
 use crate::harness::faults::{Chaos, Feed, Schedule};
 use crate::harness::history::{Fault, History};
 use crate::harness::plan::Plan;
-use crate::harness::run::{Run, run};
+use crate::harness::run::{Calls, Run, run};
 use crate::host::Clock;
 use crate::host::real::processes::allow_more_files;
 use simulator::scenarios::limits::SERVED_FILE_BYTES;
@@ -140,26 +140,26 @@ impl Search<'_> {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Option<Finished>, Problem> {
         let schedule = Schedule::random(&self.chaos, seed);
-        let (first, took) = jobs::timed(|| run(&self.plan, &schedule, seed, &calm.baselines, is_cancelled));
-        let Some(first) = first? else { return Ok(None) };
-        let judged = Judged::of(&first.history);
-        let outcome = judged.outcome;
+        let run_with = |calls| run(&self.plan, &schedule, seed, &calm.baselines, calls, is_cancelled);
+        let (first, took) =
+            jobs::timed(|| run_with(if self.twice { Calls::Traced } else { Calls::Untraced }));
+        let Some(mut run) = first? else { return Ok(None) };
+        let mut judged = Judged::of(&run.history);
         let mut repeat = None;
-        if self.plan.clock == Clock::Virtual && (self.twice || outcome.is_failure()) {
-            let second = run(&self.plan, &schedule, seed, &calm.baselines, is_cancelled)?;
+        if self.plan.clock == Clock::Virtual && (self.twice || judged.outcome.is_failure()) {
+            repeat = repeat::check(&mut run, &mut judged, &|| run_with(Calls::Traced))?;
             // The seed has not passed until its second run has.
-            if second.is_none() && !outcome.is_failure() {
+            if repeat.is_none() && !judged.outcome.is_failure() {
                 return Ok(None);
             }
-            repeat = second.map(|second| Repeat::of(&first, outcome, &second));
         }
-        let fails_without_faults = self.fails_without_faults(&first.history, &judged, calm, is_cancelled)?;
-        let report = Report::of(&first.history, &judged, fails_without_faults);
+        let fails_without_faults = self.fails_without_faults(&run.history, &judged, calm, is_cancelled)?;
+        let report = Report::of(&run.history, &judged, fails_without_faults);
         let remarks = judged.verdict.service.iter().flat_map(|service| &service.remarks);
         let untested = remarks.filter(|remark| remark.is_about_untested()).cloned().collect();
         let result = SeedResult {
             seed,
-            outcome,
+            outcome: judged.outcome,
             report,
             untested,
             took,
@@ -168,7 +168,7 @@ impl Search<'_> {
             faults: Vec::new(),
             shrinking: None,
         };
-        Ok(Some(Finished { run: first, judged, result }))
+        Ok(Some(Finished { run, judged, result }))
     }
 
     /// Returns whether records break a guarantee that compares them with the input, and do so without faults too.
@@ -264,7 +264,9 @@ impl Search<'_> {
         let original = Schedule::random(&self.chaos, result.seed);
         let job = |index: usize| -> Result<Option<bool>, Problem> {
             let schedule = original.fixed(&lists[index], self.feed_for_shrinking());
-            let run = run(&self.plan, &schedule, result.seed, &calm.baselines, &|| self.is_interrupted())?;
+            let is_cancelled = || self.is_interrupted();
+            let run =
+                run(&self.plan, &schedule, result.seed, &calm.baselines, Calls::Untraced, &is_cancelled)?;
             Ok(run.map(|run| Judged::of(&run.history).outcome == result.outcome))
         };
         let mut all = Vec::new();

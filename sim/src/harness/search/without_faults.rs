@@ -9,7 +9,7 @@ use crate::harness::faults::{Schedule, Timing};
 use crate::harness::history::ServiceHistory;
 use crate::harness::history::baseline::{Baseline, Baselines};
 use crate::harness::plan::Plan;
-use crate::harness::run::run;
+use crate::harness::run::{Calls, run};
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
 use std::sync::Mutex;
@@ -34,7 +34,9 @@ pub(super) struct WithoutFaults {
 fn run_once(plan: &Plan, index: usize, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Ran>, Problem> {
     let (seed, timing) = RUNS[index];
     let schedule = Schedule::without_faults(timing);
-    let Some(mut run) = run(plan, &schedule, seed, &Baselines::new(), is_cancelled)? else { return Ok(None) };
+    let Some(mut run) = run(plan, &schedule, seed, &Baselines::new(), Calls::Untraced, is_cancelled)? else {
+        return Ok(None);
+    };
     let verdict = Judged::of(&run.history).verdict.service.expect("a plan has a service");
     let cluster = run.history.clusters.pop().expect("a run has a cluster");
     Ok(Some(Ran { service: cluster.service.expect("a plan has a service"), failures: verdict.failures }))

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use kafka::ids::BrokerId;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::sasl_authenticate::Progress;
+use kafka::time::Timestamp;
 use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -46,7 +47,7 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Adds what follows from a frame to `inputs`.
+    /// Adds what follows from a frame to `inputs`. Returns a warning if it is a login that fails because of `date`.
     ///
     /// # Errors
     /// The reason why the connection must be closed.
@@ -54,11 +55,16 @@ impl<'a> Clients<'a> {
         &mut self,
         id: ConnectionId,
         frame: Bytes,
+        date: Timestamp,
         inputs: &mut VecDeque<Input>,
-    ) -> Result<(), String> {
+    ) -> Result<Option<String>, String> {
         // The cluster may have closed the connection while the frame was waiting.
-        let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
+        let Some(connection) = self.connections.get_mut(&id) else { return Ok(None) };
         let checked = self.gate.on_frame(id, frame)?;
+        let wrong_date = match &checked {
+            Checked::Login(login) => login.why_not_valid_at(date),
+            Checked::Frame(_) => None,
+        };
         if !std::mem::replace(&mut connection.is_used, true) {
             if let Some(instance) = connection.instance {
                 inputs.push_back(Input::Service(ServiceEvent::Connects { instance, connection: id }));
@@ -71,7 +77,7 @@ impl<'a> Clients<'a> {
             Checked::Frame(frame) => Input::Frame { connection: id, broker: connection.broker, frame },
             Checked::Login(login) => Input::Login { connection: id, broker: connection.broker, login },
         });
-        Ok(())
+        Ok(wrong_date)
     }
 
     /// Sends a client the broker's answer to its SASL token.

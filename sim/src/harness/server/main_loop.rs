@@ -23,7 +23,7 @@ use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
-use kafka::time::{Micros, Time};
+use kafka::time::{Micros, Time, Timestamp};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::words::Jump;
@@ -349,8 +349,10 @@ impl<'run, 'a> Server<'run, 'a> {
             }
             Message::Certified { connection, user } => self.clients.on_certified(connection, user),
             Message::Frame { connection, frame } => {
-                if let Err(refusal) = self.clients.on_frame(connection, frame, &mut self.inputs) {
-                    self.close(connection, Some(refusal));
+                let date = Timestamp(self.shared.gateway.host.date());
+                match self.clients.on_frame(connection, frame, date, &mut self.inputs) {
+                    Ok(wrong_date) => self.warn_of(wrong_date),
+                    Err(refusal) => self.close(connection, Some(refusal)),
                 }
             }
             Message::Closed { connection, refusal } => self.close(connection, refusal),

@@ -141,7 +141,7 @@ impl Host for RealHost {
         self.network.change(connection, |socket| socket.close(Duration::from_secs(30)));
     }
 
-    fn spawn(&mut self, mut command: Command, output: Option<File>) -> io::Result<ProcessId> {
+    fn spawn(&mut self, mut command: Command, output: Option<File>, _: u32) -> io::Result<ProcessId> {
         if let Some(output) = output {
             command.stdout(output.try_clone()?).stderr(output);
         }

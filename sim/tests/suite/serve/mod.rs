@@ -12,7 +12,7 @@ mod signals;
 mod story;
 mod support;
 mod verdicts;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod virtual_time;
 
 use bytes::Buf;

@@ -228,7 +228,7 @@ fn program() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 fn a_run_with_tls_repeats_in_virtual_time_and_its_files_have_no_password() {
     let (folder, own) = (tempfile::tempdir().unwrap(), std::env::current_exe().unwrap());
     let options =

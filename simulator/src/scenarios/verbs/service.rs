@@ -91,6 +91,10 @@ pub struct Service {
     /// `services`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chaos: Option<String>,
+    /// The date at which a run in virtual time begins, as in `2027-03-01` or `2027-03-01T12:30:00Z`. Default:
+    /// `2026-01-01`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date: Option<String>,
 }
 
 objects!(Service);
@@ -316,6 +320,13 @@ impl Service {
                         return Err(format!(
                             "the field `{path}` is the record's id, so value {number} must be a JSON object with \
                              {{id}} or {{number}} in that field"
+                        ));
+                    }
+                    // Each feed counts `{number}` from 0.
+                    let of_other_feed = field_of(fill_in(template, "other-1", 1).as_bytes(), path);
+                    if self.feed.0.len() > 1 && one == of_other_feed {
+                        return Err(format!(
+                            "the fed topics would have the same ids in the field `{path}`; put {{id}} into that field"
                         ));
                     }
                 }

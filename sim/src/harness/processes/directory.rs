@@ -1,0 +1,79 @@
+//! The temporary directory in which the programs of one run keep their files.
+
+use simulator::simulation::instances::InstanceId;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+/// It is removed with this value.
+pub(crate) struct RunDirectory {
+    path: PathBuf,
+    seed: u64,
+}
+
+fn name_of(seed: u64, attempt: u32) -> String {
+    format!("trial-{seed}-{attempt:02}")
+}
+
+impl RunDirectory {
+    /// The name of the directory that all instances share.
+    pub const SHARED: &str = "data";
+
+    /// Creates the directory. It has its usual name, unless another run of the seed is using that.
+    pub fn create(seed: u64) -> io::Result<RunDirectory> {
+        let parent = std::path::absolute(std::env::temp_dir())?;
+        let mut attempt = 0;
+        loop {
+            let path = parent.join(name_of(seed, attempt));
+            match std::fs::create_dir(&path) {
+                Ok(()) => {
+                    let directory = RunDirectory { path, seed };
+                    std::fs::create_dir(directory.path.join(RunDirectory::SHARED))?;
+                    return Ok(directory);
+                }
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => attempt += 1,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub fn usual_name(&self) -> String {
+        name_of(self.seed, 0)
+    }
+
+    /// Creates the directory of an instance, unless an earlier start has. Returns its name.
+    pub fn of_instance(&self, instance: InstanceId) -> io::Result<String> {
+        let name = format!("instance-{}", instance.0);
+        std::fs::create_dir_all(self.path.join(&name))?;
+        Ok(name)
+    }
+}
+
+impl Drop for RunDirectory {
+    fn drop(&mut self) {
+        if std::fs::remove_dir_all(&self.path).is_err() {
+            // Go, for one, takes the right to write from the directories of its cache.
+            #[cfg(unix)]
+            allow_changes(&self.path);
+            std::fs::remove_dir_all(&self.path).ok();
+        }
+    }
+}
+
+/// Lets the owner change `top` and all directories below it. It follows no symbolic link.
+#[cfg(unix)]
+fn allow_changes(top: &Path) {
+    use std::os::unix::fs::PermissionsExt;
+    let mut remaining = vec![top.to_owned()];
+    while let Some(directory) = remaining.pop() {
+        std::fs::set_permissions(&directory, std::fs::Permissions::from_mode(0o700)).ok();
+        for entry in std::fs::read_dir(&directory).into_iter().flatten().flatten() {
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                remaining.push(entry.path());
+            }
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! The calls that open, create, change or remove a file. The kernel executes them, and the supervisor notes when each
+//! file has changed, and which ones the run has left in a temporary directory of the machine.
+
+use super::call::{PathAt, PathCall};
+use super::outcome::{Failed, Handled, Outcome};
+use crate::Supervisor;
+use crate::caveat::Caveat;
+use crate::clocks::{Clock, Unit};
+use crate::descriptors::Kind;
+use crate::raw::{Address, FdNumber};
+use crate::state::{FileId, Next, Thread};
+use crate::tracee::Tracee;
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io::ErrorKind;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+const EXECUTED: Handled = Ok(Outcome::Free(Next::Continue));
+
+/// Returns the path through which the supervisor reaches what a thread calls `name`, relative to `directory`. It leads
+/// through procfs, because the thread has its own working directory and its own mounts.
+pub fn reachable(tracee: Tracee, directory: FdNumber, name: &OsStr) -> PathBuf {
+    let start = match directory.0 {
+        _ if Path::new(name).is_absolute() => tracee.in_procfs("root"),
+        libc::AT_FDCWD => tracee.in_procfs("cwd"),
+        fd => tracee.in_procfs(format_args!("fd/{fd}")),
+    };
+    let mut path = start.into_os_string();
+    if !name.is_empty() {
+        path.push("/");
+        path.push(name);
+    }
+    path.into()
+}
+
+impl PathAt {
+    /// If the name cannot be read, the kernel reports why.
+    fn reachable(self, tracee: Tracee) -> Result<PathBuf, Failed> {
+        let name = if self.name.is_null() {
+            Default::default()
+        } else {
+            tracee.path(self.name).map_err(|_| Failed::LeftToKernel)?
+        };
+        Ok(reachable(tracee, self.directory, &name))
+    }
+}
+
+/// Returns the absolute path that a program has for one of [`reachable`], without links before its last part.
+pub fn canonical(path: &Path) -> Option<PathBuf> {
+    let directory = File::options().read(true).custom_flags(libc::O_PATH).open(path.parent()?).ok()?;
+    let directory = std::fs::read_link(format!("/proc/self/fd/{}", directory.as_raw_fd())).ok()?;
+    Some(directory.join(path.file_name()?))
+}
+
+impl Supervisor {
+    pub(super) fn use_path(&mut self, thread: &mut Thread, call: PathCall) -> Handled {
+        let tracee = thread.tracee;
+        match call {
+            PathCall::Open { path, flags } => self.open(thread, path, flags),
+            PathCall::OpenHow { path, how } => {
+                let [flags] = tracee.words(how)?;
+                self.open(thread, path, flags as i32)
+            }
+            PathCall::Create(path) => {
+                let path = path.reachable(tracee)?;
+                if self.execute(thread)? == 0 {
+                    self.on_file_created(&path);
+                }
+                EXECUTED
+            }
+            PathCall::Remove(path) => self.remove(thread, &path.reachable(tracee)?),
+            PathCall::Rename { from, to, flags } => {
+                self.rename(thread, &from.reachable(tracee)?, &to.reachable(tracee)?, flags)
+            }
+            PathCall::Link { from, to } => {
+                self.link(thread, &from.reachable(tracee)?, &to.reachable(tracee)?)
+            }
+            PathCall::Truncate(path) => {
+                let path = path.reachable(tracee)?;
+                if self.execute(thread)? == 0 {
+                    self.on_file_modified(&path);
+                }
+                EXECUTED
+            }
+            PathCall::WriteAt { fd } => {
+                if let Kind::File(file) = self.descriptor(thread, fd)?.kind {
+                    self.file_times.on_modified(file, self.reading(&Clock::Wall));
+                }
+                Err(Failed::LeftToKernel)
+            }
+            PathCall::SetTimes { path, times, unit } => {
+                self.set_times(thread, &path.reachable(tracee)?, times, unit)
+            }
+        }
+    }
+
+    fn open(&mut self, thread: &mut Thread, path: PathAt, flags: i32) -> Handled {
+        let is_unnamed = flags & libc::O_TMPFILE == libc::O_TMPFILE;
+        if flags & (libc::O_PATH | libc::O_DIRECTORY) != 0 && !is_unnamed {
+            return Err(Failed::LeftToKernel);
+        }
+        let path = path.reachable(thread.tracee)?;
+        let existing = path.metadata();
+        if let Ok(existing) = &existing
+            && !is_unnamed
+        {
+            if existing.file_type().is_fifo() {
+                return self.open_fifo(thread, &path, flags);
+            }
+            if flags & libc::O_TRUNC != 0 && flags & libc::O_EXCL == 0 {
+                self.file_times.on_modified(FileId::of(existing), self.reading(&Clock::Wall));
+            }
+            return Err(Failed::LeftToKernel);
+        }
+        // Only a call that creates its file is certain not to wait.
+        let is_missing = || path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        if !(is_unnamed || flags & libc::O_CREAT != 0 && is_missing()) {
+            return Err(Failed::LeftToKernel);
+        }
+        match self.execute(thread)? {
+            ..0 => {}
+            fd if is_unnamed => {
+                if let Ok(file) = thread.tracee.in_procfs(format_args!("fd/{fd}")).metadata() {
+                    self.file_times.on_created(FileId::of(&file), self.reading(&Clock::Wall));
+                }
+            }
+            _ => self.on_file_created(&path),
+        }
+        EXECUTED
+    }
+
+    fn remove(&mut self, thread: &Thread, path: &Path) -> Handled {
+        let mut result = self.execute(thread)?;
+        if result < 0 {
+            result = self.remove_across_mounts(thread, path, result)?;
+        }
+        if result == 0 {
+            self.on_directory_modified(path);
+            if self.leftovers.has_shared_directory()
+                && let Some(path) = canonical(path)
+            {
+                self.leftovers.on_removed(&path);
+            }
+        }
+        EXECUTED
+    }
+
+    fn rename(&mut self, thread: &Thread, from: &Path, to: &Path, flags: u32) -> Handled {
+        let mut result = self.execute(thread)?;
+        if result < 0 {
+            result = self.rename_across_mounts(thread, [from, to], flags, result)?;
+        }
+        if result == 0 {
+            self.on_directory_modified(from);
+            self.on_file_named(to);
+            if self.leftovers.has_shared_directory()
+                && let (Some(from), Some(to)) = (canonical(from), canonical(to))
+            {
+                self.leftovers.on_renamed(&from, &to);
+            }
+        }
+        EXECUTED
+    }
+
+    fn link(&mut self, thread: &Thread, from: &Path, to: &Path) -> Handled {
+        let mut result = self.execute(thread)?;
+        if result < 0 {
+            result = self.link_across_mounts(thread, [from, to], result)?;
+        }
+        if result == 0
+            && let Some(file) = self.on_file_named(to)
+        {
+            self.note_leftover(to, file);
+        }
+        EXECUTED
+    }
+
+    fn set_times(&mut self, thread: &Thread, path: &Path, times: Address, unit: Unit) -> Handled {
+        let now = self.reading(&Clock::Wall);
+        let mut modified = Some(now);
+        if !times.is_null() {
+            // The modification time follows the access time.
+            let [_, fraction] = thread.tracee.words(times + Unit::SIZE)?;
+            if fraction as i64 != libc::UTIME_NOW {
+                // This fails for UTIME_OMIT, and for a time before 1970, which needs no translation.
+                modified = unit.read(thread.tracee, times + Unit::SIZE).ok();
+            }
+        }
+        if self.execute(thread)? == 0
+            && let Ok(file) = path.metadata()
+        {
+            match modified {
+                Some(modified) => self.file_times.on_time_set(FileId::of(&file), modified, now),
+                None => self.file_times.on_changed(FileId::of(&file), now),
+            }
+        }
+        EXECUTED
+    }
+
+    pub(super) fn on_file_created(&mut self, path: &Path) {
+        self.on_directory_modified(path);
+        if let Ok(file) = path.symlink_metadata() {
+            self.file_times.on_created(FileId::of(&file), self.reading(&Clock::Wall));
+            self.note_leftover(path, FileId::of(&file));
+        }
+    }
+
+    /// Notes that an existing file has got this name. Returns the file.
+    fn on_file_named(&mut self, path: &Path) -> Option<FileId> {
+        self.on_directory_modified(path);
+        let file = FileId::of(&path.symlink_metadata().ok()?);
+        self.file_times.on_changed(file, self.reading(&Clock::Wall));
+        Some(file)
+    }
+
+    fn on_file_modified(&mut self, path: &Path) {
+        if let Ok(file) = path.metadata() {
+            self.file_times.on_modified(FileId::of(&file), self.reading(&Clock::Wall));
+        }
+    }
+
+    /// Notes that a directory has gained or lost the entry at `path`.
+    fn on_directory_modified(&mut self, path: &Path) {
+        if let Some(directory) = path.parent() {
+            self.on_file_modified(directory);
+        }
+    }
+
+    fn note_leftover(&mut self, path: &Path, file: FileId) {
+        if self.leftovers.has_shared_directory()
+            && let Some(path) = canonical(path)
+        {
+            if self.leftovers.is_in_shared(&path) {
+                self.caveats
+                    .extend(path.parent().map(|directory| Caveat::SharedDirectory(directory.to_owned())));
+            }
+            self.leftovers.on_created(path, file);
+        }
+    }
+}

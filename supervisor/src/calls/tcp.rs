@@ -1,0 +1,345 @@
+//! Makes the Unix sockets of the run's network behave as TCP sockets on loopback.
+
+use super::addresses::{loopback, unspecified};
+use super::call::{Buffers, Direction, SizedResult, SocketCall, Transfer};
+use super::outcome::{Failed, Handled, Outcome, error};
+use crate::descriptors::{Descriptor, Kind};
+use crate::network::{Binding, Link, Route, Socket, State, is_of_this_machine};
+use crate::raw::{FdNumber, raw_call};
+use crate::state::{Next, Thread};
+use crate::{Event, Supervisor, Time};
+use nix::errno::Errno;
+use nix::sys::socket::{self, Backlog, UnixAddr, getsockopt, sockopt};
+use std::collections::VecDeque;
+use std::mem::offset_of;
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+/// The time that bytes take between two processes. Within one process they arrive at once, as the program may expect.
+const LATENCY: std::ops::Range<Time> = 10..100;
+
+/// The bits of a socket's type that are not flags.
+const TYPE_MASK: i32 = 0xf;
+
+const DONE: Handled = Ok(Outcome::Done(Next::Return(0)));
+
+impl Supervisor {
+    pub(super) fn new_socket(&mut self, thread: &Thread, family: i32, kind: i32, protocol: i32) -> Handled {
+        let is_tcp = kind & TYPE_MASK == libc::SOCK_STREAM
+            && [0, libc::IPPROTO_TCP, libc::IPPROTO_MPTCP].contains(&protocol);
+        if !is_tcp || ![libc::AF_INET, libc::AF_INET6].contains(&family) {
+            return Err(Failed::LeftToKernel);
+        }
+        let fd = self.execute_as(thread, raw_call!(SYS_socket, libc::AF_UNIX, kind))?;
+        if let Some(Kind::Socket { inode, .. }) = Kind::of(thread.tracee, FdNumber(fd as i32)) {
+            self.network
+                .sockets
+                .insert(inode, Socket { is_v6: family == libc::AF_INET6, ..Socket::default() });
+        }
+        Ok(Outcome::Done(Next::Continue))
+    }
+
+    /// Returns the connection of a descriptor that a program takes for a TCP socket.
+    pub(super) fn link_of(&self, descriptor: &Descriptor) -> Option<Link> {
+        let Kind::Socket { inode, .. } = &descriptor.kind else { return None };
+        self.network.sockets.get(inode)?.link()
+    }
+
+    pub(super) fn use_tcp(
+        &mut self,
+        thread: &mut Thread,
+        fd: FdNumber,
+        inode: u64,
+        call: SocketCall,
+    ) -> Handled {
+        let tracee = thread.tracee;
+        let socket = self.network.socket(inode);
+        match call {
+            SocketCall::Bind(address) => {
+                self.bind(thread, fd, inode, address.internet(tracee)?)?;
+                DONE
+            }
+            SocketCall::Listen => self.listen_on(thread, fd, inode),
+            SocketCall::Connect(address) => self.connect(thread, fd, inode, address.internet(tracee)?),
+            SocketCall::Accept { peer, flags } => self.accept(thread, fd, inode, peer, flags),
+            SocketCall::Shutdown => self.shut_down(thread, inode),
+            SocketCall::OwnName(result) => {
+                let local = socket.link().map(|link| link.local).or(socket.local);
+                result.write_address(tracee, local.unwrap_or(unspecified(socket.is_v6)), socket.is_v6)?;
+                Ok(Outcome::Free(Next::Return(0)))
+            }
+            SocketCall::PeerName(result) => {
+                result.write_address(tracee, socket.link().ok_or(Errno::ENOTCONN)?.peer, socket.is_v6)?;
+                Ok(Outcome::Free(Next::Return(0)))
+            }
+            SocketCall::GetOption { level, name, value } => {
+                self.get_option(thread, inode, level, name, value)
+            }
+            SocketCall::SetOption { level, name, value, length } => {
+                self.set_option(thread, inode, (level, name), value, length as usize)
+            }
+        }
+    }
+
+    fn bind(
+        &mut self,
+        thread: &Thread,
+        fd: FdNumber,
+        inode: u64,
+        mut address: SocketAddr,
+    ) -> Result<(), Failed> {
+        let descriptor = self.copied_descriptor(thread, fd)?;
+        let socket = self.network.socket(inode);
+        if socket.local.is_some() || socket.link().is_some() {
+            return Err(Failed::Call(Errno::EINVAL));
+        }
+        if !is_of_this_machine(address.ip()) {
+            return Err(Failed::Call(Errno::EADDRNOTAVAIL));
+        }
+        let is_dual = address.is_ipv6() && !socket.has_option(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY);
+        let shares_port = socket.has_option(libc::SOL_SOCKET, libc::SO_REUSEPORT);
+        if address.port() == 0 {
+            address.set_port(self.network.ports.assign()?);
+        }
+        if self.network.owner_ports.contains_key(&address.port()) {
+            return Err(Failed::Call(Errno::EADDRINUSE));
+        }
+        let binding = Binding {
+            container: thread.container,
+            address,
+            is_dual,
+            reuses_address: getsockopt(descriptor.fd(), sockopt::ReuseAddr)?,
+            shares_port,
+            is_listening: false,
+            inode,
+            name: UnixAddr::new_abstract(self.network.name(inode).as_bytes())?,
+        };
+        self.network.ports.bind(descriptor.fd(), binding)?;
+        self.network.socket(inode).local = Some(address);
+        Ok(())
+    }
+
+    fn listen_on(&mut self, thread: &Thread, fd: FdNumber, inode: u64) -> Handled {
+        let descriptor = self.copied_descriptor(thread, fd)?;
+        let socket = self.network.socket(inode);
+        match socket.state {
+            State::Unconnected => {}
+            State::Listening { .. } => return DONE,
+            State::Connected { .. } => return Err(Failed::Call(Errno::EINVAL)),
+        }
+        if socket.local.is_none() {
+            let any = unspecified(socket.is_v6);
+            self.bind(thread, fd, inode, any)?;
+        }
+        let local = self.network.socket(inode).local.expect("the socket is bound");
+        self.network.ports.listen(local.port(), inode)?;
+        // With a full backlog, a connection would be refused, where TCP tries again.
+        socket::listen(descriptor.fd(), Backlog::MAXCONN)?;
+        self.network.socket(inode).state =
+            State::Listening { process: thread.process, backlog: VecDeque::new() };
+        DONE
+    }
+
+    fn connect(&mut self, thread: &Thread, fd: FdNumber, inode: u64, mut peer: SocketAddr) -> Handled {
+        let descriptor = self.copied_descriptor(thread, fd)?;
+        let socket = self.network.socket(inode);
+        // The call that follows one in progress reports how that has ended.
+        if let Some(errno) = socket.error.take() {
+            return Err(Failed::Call(errno));
+        }
+        match &mut socket.state {
+            State::Unconnected => {}
+            State::Connected { is_in_progress: is_in_progress @ true, .. } => {
+                *is_in_progress = false;
+                return DONE;
+            }
+            State::Connected { .. } | State::Listening { .. } => return Err(Failed::Call(Errno::EISCONN)),
+        }
+        if peer.ip().is_unspecified() {
+            peer.set_ip(loopback(peer.is_ipv6()));
+        }
+        let is_of_run = self.network.owner_ports.contains_key(&peer.port()) || self.network.ports.knows(peer);
+        if !is_of_run || !is_of_this_machine(peer.ip()) {
+            return self.connect_outside(thread, fd, inode, peer);
+        }
+        let Some(link) = self.establish(thread, inode, &descriptor, peer)? else {
+            return Ok(self.refuse_connection(inode, &descriptor));
+        };
+        self.network.connections.set_socket(link.connection, &descriptor);
+        let is_in_progress = !descriptor.is_blocking();
+        self.network.socket(inode).state = State::Connected { link, is_in_progress };
+        self.apply_linger(inode);
+        if is_in_progress { Ok(Outcome::Done(error(Errno::EINPROGRESS))) } else { DONE }
+    }
+
+    /// Ends a `connect` with ECONNREFUSED. A socket that does not wait learns of that only from its next call.
+    pub(super) fn refuse_connection(&mut self, inode: u64, descriptor: &Descriptor) -> Outcome {
+        if descriptor.is_blocking() {
+            return Outcome::Idle(error(Errno::ECONNREFUSED));
+        }
+        // A Unix socket without a connection is ready for writing, and reports a hang-up.
+        self.network.socket(inode).error = Some(Errno::ECONNREFUSED);
+        Outcome::Idle(error(Errno::EINPROGRESS))
+    }
+
+    /// Connects a socket to an address of the run. Returns `None` if nothing accepts the connection.
+    fn establish(
+        &mut self,
+        thread: &Thread,
+        inode: u64,
+        socket: &Descriptor,
+        peer: SocketAddr,
+    ) -> Result<Option<Link>, Errno> {
+        let source = if peer.ip().is_loopback() { loopback(peer.is_ipv6()) } else { peer.ip() };
+        let local = match self.network.socket(inode).local {
+            Some(bound) if bound.ip().is_unspecified() => SocketAddr::new(source, bound.port()),
+            Some(bound) => bound,
+            None => SocketAddr::new(source, self.network.ports.assign()?),
+        };
+        if let Some(accepts) = self.network.owner_ports.get(&peer.port()) {
+            if !accepts {
+                return Ok(None);
+            }
+            let end = self.network.attach(socket)?;
+            let connection = self.network.connections.add_to_owner(end);
+            self.events.push_back(Event::Connected { connection, port: peer.port(), group: thread.group });
+            return Ok(Some(Link { connection, local, peer }));
+        }
+        let Route::Listener { inode: listener, end } = self.network.ports.connect(thread.container, peer)?
+        else {
+            return Ok(None);
+        };
+        let State::Listening { process, .. } = self.network.socket(listener).state else {
+            unreachable!("only a socket that listens accepts a connection")
+        };
+        let latency =
+            if process == thread.process { 0 } else { self.process_of(thread).timing.within(LATENCY) };
+        // Without the client's end, the server must still find its connection in the backlog.
+        let client = self.network.attach(socket);
+        let has_failed = client.as_ref().err().copied();
+        let [connection, of_server] = self.network.connections.add_between(client.ok(), end, latency);
+        if let State::Listening { backlog, .. } = &mut self.network.socket(listener).state {
+            backlog.push_back(Link { connection: of_server, local: peer, peer: local });
+        }
+        has_failed.map_or(Ok(Some(Link { connection, local, peer })), Err)
+    }
+
+    fn accept(
+        &mut self,
+        thread: &mut Thread,
+        fd: FdNumber,
+        listener: u64,
+        peer: SizedResult,
+        flags: i32,
+    ) -> Handled {
+        let descriptor = self.copied_descriptor(thread, fd)?;
+        if !descriptor.is_ready(libc::POLLIN) {
+            return self.await_connection(thread, &descriptor);
+        }
+        // The kernel would write the address of a Unix socket.
+        let result = self.execute_as(thread, raw_call!(SYS_accept4, fd, 0, 0, flags))?;
+        let new = FdNumber(result as i32);
+        let Some(kind @ Kind::Socket { inode, .. }) = Kind::of(thread.tracee, new) else {
+            return Ok(Outcome::Idle(Next::Continue));
+        };
+        let Socket { is_v6, state: State::Listening { backlog, .. }, options, .. } =
+            self.network.socket(listener)
+        else {
+            unreachable!("only a socket that listens accepts a connection")
+        };
+        // A process outside the run may have connected to the socket's name.
+        let Some(link) = backlog.pop_front() else { return Ok(Outcome::Idle(Next::Continue)) };
+        if !peer.buffer.is_null() {
+            peer.write_address(thread.tracee, link.peer, *is_v6).ok();
+        }
+        let state = State::Connected { link, is_in_progress: false };
+        let socket = Socket { is_v6: *is_v6, state, options: options.clone(), ..Socket::default() };
+        self.network.sockets.insert(inode, socket);
+        self.apply_linger(inode);
+        if let Some(descriptor) = self.add_descriptor_after_call(thread, new, kind)? {
+            self.network.connections.set_socket(link.connection, &descriptor);
+        }
+        Ok(Outcome::Done(Next::Continue))
+    }
+
+    /// Handles `accept` on a socket that has no connection to accept.
+    pub(super) fn await_connection(&self, thread: &mut Thread, listener: &Rc<Descriptor>) -> Handled {
+        if listener.is_blocking() {
+            return self.await_ready(thread, Direction::In, listener);
+        }
+        // A connection may arrive before the thread runs again, and must not be accepted unseen.
+        Ok(Outcome::Idle(error(Errno::EAGAIN)))
+    }
+
+    fn shut_down(&mut self, thread: &Thread, inode: u64) -> Handled {
+        let socket = self.network.socket(inode);
+        if let State::Unconnected = socket.state {
+            return Err(Failed::Call(Errno::ENOTCONN));
+        }
+        let link = socket.link();
+        self.execute(thread)?;
+        if let Some(link) = link {
+            self.network.connections.pass_on(link.connection, self.now);
+        }
+        Ok(Outcome::Free(Next::Continue))
+    }
+
+    pub(super) fn transfer_on_tcp(
+        &mut self,
+        thread: &mut Thread,
+        transfer: Transfer,
+        inode: u64,
+        descriptor: &Rc<Descriptor>,
+    ) -> Handled {
+        let is_write = transfer.direction == Direction::Out;
+        let socket = self.network.socket(inode);
+        if let Some(errno) = socket.error.take() {
+            return Err(Failed::Call(errno));
+        }
+        let Some(Link { connection, .. }) = socket.link() else {
+            return Err(Failed::Call(if is_write { Errno::EPIPE } else { Errno::ENOTCONN }));
+        };
+        self.network.connections.set_socket(connection, descriptor);
+        // A Unix socket would report EPIPE, and raise SIGPIPE, even for the first write after a reset.
+        if is_write
+            && !self.network.connections.has(connection)
+            && let Ok(errno @ 1..) = getsockopt(descriptor.fd(), sockopt::SocketError)
+        {
+            return Err(Failed::Call(Errno::from_raw(errno)));
+        }
+        let sender = sender_of(thread, transfer);
+        let mut outcome = self.transfer_when_ready(thread, transfer, descriptor)?;
+        let is_passed_on = is_write && !self.network.connections.leads_to_owner(connection);
+        if outcome.is_ready() && (is_passed_on || sender.is_some() || transfer.to.is_some()) {
+            // TCP ignores the address of `sendto`, and a Unix socket refuses it.
+            let result = match (transfer.to, transfer.buffers) {
+                (Some(_), Buffers::One { address, length }) => {
+                    let flags = transfer.flags | libc::MSG_DONTWAIT;
+                    self.execute_as(thread, raw_call!(SYS_sendto, transfer.fd, address, length, flags))?
+                }
+                _ => self.execute_without_waiting(thread, descriptor)?,
+            };
+            outcome = Outcome::of_executed(result);
+        }
+        // TCP reports no sender.
+        if let Some(sender) = sender
+            && !matches!(outcome, Outcome::Wait(..))
+        {
+            thread.tracee.put_int(sender.length, 0).ok();
+        }
+        if is_passed_on {
+            self.network.connections.pass_on(connection, self.now);
+        }
+        Ok(outcome)
+    }
+}
+
+/// Returns where a call that receives writes the address of the sender, if it does.
+pub fn sender_of(thread: &Thread, transfer: Transfer) -> Option<SizedResult> {
+    let (Direction::In, Buffers::Message(header)) = (transfer.direction, transfer.buffers) else {
+        return transfer.from;
+    };
+    let buffer = super::call::MessageHeader::read(thread.tracee, header).ok()?.name.address;
+    (!buffer.is_null())
+        .then_some(SizedResult { buffer, length: header + offset_of!(libc::msghdr, msg_namelen) })
+}

@@ -1,0 +1,39 @@
+//! The ports and connections of the supervisor's owner.
+
+use super::ConnectionId;
+use crate::{Event, Supervisor};
+
+impl Supervisor {
+    /// Reserves a port on loopback for the caller, and sets whether it accepts connections.
+    pub fn listen(&mut self, port: u16, accepts: bool) {
+        self.network.owner_ports.insert(port, accepts);
+    }
+
+    /// Sends bytes to the program, unless the connection is closed.
+    pub fn send<'a>(&mut self, connection: ConnectionId, pieces: impl IntoIterator<Item = &'a [u8]>) {
+        self.network.connections.send_from_owner(connection, pieces);
+        self.scheduler.touch();
+    }
+
+    /// Sets whether bytes are taken from a connection. Otherwise the program's writes wait once its socket is full.
+    pub fn set_reading(&mut self, connection: ConnectionId, is_read: bool) {
+        if self.network.connections.set_reading(connection, is_read) {
+            self.scheduler.touch();
+        }
+    }
+
+    /// Closes a connection. The program notices that when its socket has taken all that was sent.
+    pub fn close_when_sent(&mut self, connection: ConnectionId) {
+        self.network.connections.close_for_owner(connection);
+        self.events.retain(
+            |event| !matches!(event, Event::Received(of, _) | Event::Closed(of) if *of == connection),
+        );
+        self.scheduler.touch();
+    }
+
+    /// Closes a connection. What the program's socket has had no room for is lost.
+    pub fn close(&mut self, connection: ConnectionId) {
+        self.network.connections.discard_unsent(connection);
+        self.close_when_sent(connection);
+    }
+}
