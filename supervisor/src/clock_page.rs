@@ -89,6 +89,11 @@ impl ClockPage {
         }
     }
 
+    /// Returns whether the program has read the clock so often that it yields.
+    pub fn has_most_reads(&self) -> bool {
+        self.word(READS).load(Relaxed) >= MOST_READS
+    }
+
     pub fn scratch(&self) -> Address {
         self.address + SCRATCH
     }

@@ -31,6 +31,7 @@ mod memory;
 mod network;
 mod pace;
 mod pinning;
+mod polling;
 mod random;
 mod raw;
 mod scheduler;

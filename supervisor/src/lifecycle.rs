@@ -3,6 +3,7 @@
 use crate::calls::Outcome;
 use crate::clock_page::ClockPage;
 use crate::pace::Pace;
+use crate::polling::Polling;
 use crate::random::Seed;
 use crate::state::{CallState, CpuTime, GroupId, Next, Process, ProcessId, Thread, Wait, own_id};
 use crate::tracee::{Gone, Stop, Tracee, field};
@@ -132,7 +133,8 @@ impl Supervisor {
             handicap: stalls::handicap(&mut process.timing),
             is_held: false,
             delay: 0,
-            spins: 0,
+            polling: Polling::default(),
+            counter_reads: 0,
             timeouts: 0,
             interruptions: 0,
             pace: Pace::default(),

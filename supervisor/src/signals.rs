@@ -5,7 +5,7 @@ use crate::clocks::monotonic;
 use crate::descriptors::Kind;
 use crate::state::{JobChange, Next, ProcessId, Thread, Wait};
 use crate::tracee::{Gone, Tracee, field};
-use crate::{Supervisor, arch, stalls};
+use crate::{Supervisor, arch};
 use std::collections::BTreeSet;
 
 const fn bit(signal: i32) -> u64 {
@@ -19,7 +19,7 @@ const HARMLESS: u64 = bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINC
 const STOPPING: u64 = bit(libc::SIGSTOP) | bit(libc::SIGTSTP) | bit(libc::SIGTTIN) | bit(libc::SIGTTOU);
 
 /// So many reads of the cycle counter count as one call that has found nothing to do.
-const COUNTER_READS_PER_SPIN: u64 = 16;
+const COUNTER_READS_PER_CALL: u64 = 16;
 
 /// The signal sets of a thread.
 struct Sets {
@@ -161,9 +161,12 @@ impl Supervisor {
             && let Some(registers) =
                 tracee.registers()?.after_counter_read(tracee, &info, monotonic(self.now + 1))
         {
-            thread.spins += 1;
             self.spend(thread, 1);
-            thread.wake_at = self.now + stalls::backoff(thread.spins / COUNTER_READS_PER_SPIN);
+            thread.counter_reads += 1;
+            if thread.counter_reads.is_multiple_of(COUNTER_READS_PER_CALL) {
+                let pause = thread.polling.on_idle_call();
+                thread.pause(self.now, pause);
+            }
             return tracee.set_registers(registers);
         }
         if info.code == libc::SI_TIMER {

@@ -63,12 +63,3 @@ pub fn group_stall(random: &mut Random) -> Time {
 pub fn suspension(interruptions: u32) -> Time {
     ((20 * MILLISECOND) << (interruptions.saturating_sub(250) / 100).min(6)).min(SECOND)
 }
-
-/// Returns how long a thread must wait after `spins` calls in a row that have found nothing to do.
-pub fn backoff(spins: u64) -> Time {
-    match spins {
-        0..50 => 0,
-        50..2_000 => (spins - 49).min(MILLISECOND),
-        _ => 10 * MILLISECOND,
-    }
-}

@@ -5,6 +5,7 @@ use crate::clock_page::ClockPage;
 use crate::descriptors::Descriptor;
 use crate::launch::Init;
 use crate::pace::Pace;
+use crate::polling::Polling;
 use crate::random::{Random, Seed};
 use crate::raw::{Address, FdNumber};
 use crate::tracee::{Tracee, field};
@@ -127,8 +128,9 @@ pub struct Thread {
     pub is_held: bool,
     /// How late the thread is when its current wait ends.
     pub delay: Time,
-    /// The number of calls in a row that have found nothing to do and have not waited.
-    pub spins: u64,
+    pub polling: Polling,
+    /// How often it has read the processor's cycle counter.
+    pub counter_reads: u64,
     /// The number of waits in a row that have timed out.
     pub timeouts: u32,
     /// How often the thread was interrupted, because it had slept in the kernel or was spinning.
@@ -143,6 +145,8 @@ pub struct CallState {
     pub registers: Registers,
     /// The time at which it times out. It is computed when the call is first handled.
     pub deadline: Option<Time>,
+    /// When its current wait began.
+    pub waits_since: Option<Time>,
     /// The bytes that it has transferred so far.
     pub transferred: usize,
     /// The reading end of the FIFO that it is opening, which the supervisor holds meanwhile.
@@ -246,6 +250,12 @@ impl Thread {
     /// Returns the memory in the program for the arguments of the calls that the supervisor makes there.
     pub fn scratch(&self) -> Address {
         self.page.scratch()
+    }
+
+    /// Keeps a thread that polls from running. It would have used that time for more calls, so it counts as CPU time.
+    pub fn pause(&mut self, now: Time, span: Time) {
+        self.add_cpu_time(span);
+        self.wake_at = now + span;
     }
 
     pub fn add_cpu_time(&self, span: Time) {

@@ -108,6 +108,9 @@ impl Supervisor {
         }
         match std::mem::replace(&mut thread.next, Next::Execute) {
             Next::Wait(wait) => {
+                if let Some(since) = thread.call.waits_since.take() {
+                    thread.polling.on_wait(self.now - since);
+                }
                 let outcome = match cause {
                     Cause::Ready => self.end_wait(thread, wait)?,
                     Cause::Signal => self.interrupt_wait(thread, wait)?,
@@ -219,7 +222,7 @@ impl Supervisor {
             outcome => outcome,
         };
         self.charge(thread);
-        let is_ready = matches!(outcome, Outcome::Done(Next::Execute));
+        let is_ready = matches!(outcome, Outcome::Done(Next::Execute) | Outcome::Woke(Next::Execute));
         let ends = self.apply(thread, outcome)
             || self.scheduler.has_signals
             || self.process_of(thread).timing.below(CALLS_PER_TURN) == 0;
@@ -250,7 +253,7 @@ impl Supervisor {
         thread.wake_at = self.now;
         thread.next = match outcome {
             Outcome::Done(next) => {
-                thread.spins = 0;
+                thread.polling.on_progress();
                 thread.timeouts = 0;
                 next
             }
@@ -260,11 +263,18 @@ impl Supervisor {
             }
             Outcome::Free(next) | Outcome::Unchanged(next) => next,
             Outcome::Idle(next) => {
-                self.slow_down(thread, 0);
+                let pause = thread.polling.on_idle_call();
+                thread.pause(self.now, pause);
                 next
             }
             Outcome::Yield => {
-                self.slow_down(thread, 1);
+                let is_clock_loop = thread.page.has_most_reads();
+                let pause = if is_clock_loop {
+                    thread.polling.on_clock_loop()
+                } else {
+                    thread.polling.on_idle_call()
+                };
+                thread.pause(self.now, 1 + pause);
                 Next::Return(0)
             }
             Outcome::Wait(wait, until) => {
@@ -276,21 +286,12 @@ impl Supervisor {
         thread.wake_at > self.now
     }
 
-    /// Keeps a thread that has found nothing to do from running, at least for `least`. It would have used that time
-    /// for more such calls, so the time counts as its CPU time.
-    fn slow_down(&self, thread: &mut Thread, least: Time) {
-        thread.spins += 1;
-        let span = least + stalls::backoff(thread.spins);
-        thread.add_cpu_time(span);
-        thread.wake_at = self.now + span;
-    }
-
     fn begin_wait(&mut self, thread: &mut Thread, wait: &Wait, mut until: Time) {
         if self.config.has_stalls {
             thread.delay = stalls::thread_delay(&mut self.process_of(thread).timing);
             until = stalls::with_slack(self.now, until.max(self.now), thread.timeouts);
         }
-        thread.spins = 0;
+        thread.call.waits_since = Some(self.now);
         thread.wake_at = until.saturating_add(thread.delay).max(self.now + 1);
         self.before_wait(thread, wait);
         self.trace_wait(thread);

@@ -17,6 +17,9 @@ use std::rc::Rc;
 /// The most bytes of one write to a group's output that are reported.
 const MOST_PRINTED: usize = 4096;
 
+/// The most bytes with which one thread only wakes another, as through an eventfd.
+const LARGEST_WAKE_UP: usize = 8;
+
 /// The most bytes that the supervisor moves at once.
 const PART: usize = 64 << 10;
 
@@ -84,11 +87,7 @@ impl Supervisor {
             return Ok(Outcome::Idle(Next::Execute));
         }
         if flags & libc::MSG_DONTWAIT != 0 || mode.contains(OFlag::O_NONBLOCK) {
-            return Ok(if direction == Direction::Out {
-                Outcome::Done(Next::Execute)
-            } else {
-                Outcome::Idle(Next::Execute)
-            });
+            return Ok(outcome_without_waiting(thread, transfer, descriptor));
         }
         let is_ready = descriptor.is_ready(direction.event());
         let is_whole =
@@ -223,6 +222,33 @@ impl Supervisor {
         }
         Ok(Outcome::Done(Next::Return(thread.call.transferred as i64)))
     }
+}
+
+/// Returns the outcome of a transfer that cannot wait, and that the kernel executes. What matters is whether it moves
+/// data. A thread that polls often sends another only a few bytes to wake it, or reads those.
+fn outcome_without_waiting(thread: &Thread, transfer: Transfer, descriptor: &Descriptor) -> Outcome {
+    let is_socket = matches!(descriptor.kind, Kind::Socket { .. });
+    let is_wake_up =
+        !is_socket && matches!(transfer.buffers, Buffers::One { length: ..=LARGEST_WAKE_UP, .. });
+    // Asking the kernel what the call will find is too slow for every call.
+    let is_suspected = thread.polling.is_suspected();
+    match transfer.direction {
+        Direction::Out if is_wake_up => Outcome::Woke(Next::Execute),
+        Direction::Out if is_suspected && !descriptor.is_ready(libc::POLLOUT) => Outcome::Idle(Next::Execute),
+        Direction::Out => Outcome::Done(Next::Execute),
+        Direction::In if is_suspected && unread(descriptor) > if is_socket { 0 } else { LARGEST_WAKE_UP } => {
+            Outcome::Done(Next::Execute)
+        }
+        Direction::In => Outcome::Idle(Next::Execute),
+    }
+}
+
+/// Returns the number of bytes that can be read from a socket or a pipe.
+fn unread(descriptor: &Descriptor) -> usize {
+    let mut count: libc::c_int = 0;
+    // SAFETY: the request writes one `int`.
+    unsafe { libc::ioctl(descriptor.fd().raw(), libc::FIONREAD, &raw mut count) };
+    count as usize
 }
 
 /// Returns whether a call moves nothing but a stream of bytes, so that the supervisor can do that in its place.

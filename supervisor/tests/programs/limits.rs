@@ -74,3 +74,19 @@ fn a_thread_that_polls_without_waiting_and_wakes_another_is_slowed_down() {
     assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "True"));
     assert_eq!(run.caveats(), []);
 }
+
+#[test]
+fn a_thread_that_polls_through_an_eventfd_or_watches_the_clock_needs_few_turns_for_five_minutes() {
+    let code = "
+        counter, (client, server), turns = os.eventfd(0, os.EFD_NONBLOCK), pair(), 0
+        thread(lambda: [(sleep(0.5), client.send(b'a')) for _ in range(999)])
+        while time.monotonic() < began + 300:
+            os.eventfd_write(counter, 1); os.eventfd_read(counter); turns += 1
+            if select.select([server], [], [], 0)[0]: server.recv(1)
+        print(turns < 60_000); turns = 0
+        while time.monotonic() < began + 400:
+            turns += 1
+            if turns % 9000 == 0: sleep(0.001)
+        print(turns < 6_000_000)";
+    assert_eq!(once(CONFIG, &python(code)).0, "True; True");
+}

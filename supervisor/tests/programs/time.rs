@@ -88,9 +88,9 @@ fn cpu_time_passes_only_while_a_thread_runs() {
         for timer, number in (signal.ITIMER_VIRTUAL, signal.SIGVTALRM), (signal.ITIMER_PROF, signal.SIGPROF):
             fired = []; signal.signal(number, lambda *_: fired.append(1)); signal.setitimer(timer, 1); sleep(5)
             while not fired: time.thread_time()
-            say(round(os.times().user))
-        say(code_of(time.clock_gettime, 99), code_of(signal.setitimer, 9, 1))";
-    check(code, "100.0 True; 106.0 1; 112.0 2; 112.0 EINVAL EINVAL");
+            print(round(time.monotonic() - began), round(os.times().user))
+        print(code_of(time.clock_gettime, 99), code_of(signal.setitimer, 9, 1))";
+    check(code, "100.0 True; 106 1; 112 2; EINVAL EINVAL");
 }
 
 #[test]
