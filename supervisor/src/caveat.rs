@@ -46,6 +46,8 @@ pub enum Caveat {
     RealProcessIds,
     /// A program has created a file in this temporary directory, and the system does not allow a mount namespace.
     SharedDirectory(PathBuf),
+    /// A command names this path, which is among its private temporary files.
+    Private(PathBuf),
     /// A program has used System V IPC or a message queue, and the system does not allow an IPC namespace.
     SharedIpc,
     /// A program has bound a UDP socket. Its port is a real one, which may vary.
@@ -94,6 +96,11 @@ impl fmt::Display for Caveat {
                 f,
                 "the program's files in {} can collide with those of other instances and runs, because this system \
                  refuses a mount namespace",
+                path.display()
+            ),
+            Caveat::Private(path) => write!(
+                f,
+                "what the command writes to {} is private to each instance, and is removed after the run",
                 path.display()
             ),
             Caveat::SharedIpc => write!(

@@ -52,16 +52,23 @@ pub struct ClockPage {
     mapped: NonNull<c_void>,
     /// Its address in the program.
     address: Address,
+    /// The address of an instruction in the program that makes a system call.
+    call_site: Address,
 }
 
 impl ClockPage {
     /// Maps the empty `file`, which the program has mapped at `address`.
-    pub fn new(file: &File, address: Address, date_at_zero: u64) -> io::Result<ClockPage> {
+    pub fn new(
+        file: &File,
+        address: Address,
+        call_site: Address,
+        date_at_zero: u64,
+    ) -> io::Result<ClockPage> {
         file.set_len(SIZE.get() as u64)?;
         let rights = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
         // SAFETY: the kernel chooses an address, so no memory of this process is replaced.
         let mapped = unsafe { mmap(None, SIZE, rights, MapFlags::MAP_SHARED, file, 0) }?;
-        let page = ClockPage { mapped, address };
+        let page = ClockPage { mapped, address, call_site };
         page.word(DATE).store(date_at_zero, Relaxed);
         Ok(page)
     }
@@ -92,6 +99,10 @@ impl ClockPage {
     /// Returns whether the program has read the clock so often that it yields.
     pub fn has_most_reads(&self) -> bool {
         self.word(READS).load(Relaxed) >= MOST_READS
+    }
+
+    pub fn call_site(&self) -> Address {
+        self.call_site
     }
 
     pub fn scratch(&self) -> Address {

@@ -102,10 +102,13 @@ fn map_clock(caller: &mut Caller<'_>, date_at_zero: u64) -> Result<(Address, Clo
     tracee.write(code, arch::clock_code()).map_err(|_| Gone)?;
     call(raw_call!(SYS_mprotect, code, PAGE, libc::PROT_READ | libc::PROT_EXEC))?;
     let data = code + PAGE;
+    let offset = arch::clock_code().windows(arch::SYSCALL.len()).position(|bytes| bytes == arch::SYSCALL);
+    let call_site = code + offset.expect("the clock's code makes a system call");
     tracee.write(data, c"virtual time".to_bytes_with_nul()).map_err(|_| Gone)?;
     let fd = call(raw_call!(SYS_memfd_create, data, libc::MFD_CLOEXEC))?;
     let file = File::options().read(true).write(true).open(tracee.in_procfs(format_args!("fd/{fd}")));
-    let page = file.and_then(|file| ClockPage::new(&file, data, date_at_zero)).map_err(|_| Gone)?;
+    let page =
+        file.and_then(|file| ClockPage::new(&file, data, call_site, date_at_zero)).map_err(|_| Gone)?;
     call(raw_call!(SYS_mmap, data, PAGE, writable, libc::MAP_SHARED | libc::MAP_FIXED, fd))?;
     call(raw_call!(SYS_close, fd))?;
     Ok((code, page))

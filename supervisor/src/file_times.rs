@@ -33,7 +33,7 @@ struct Known {
 pub struct Times {
     pub created: u64,
     pub modified: u64,
-    /// When its content or its name has last changed.
+    /// When its content, its name or its rights has last changed.
     pub changed: u64,
 }
 
@@ -54,6 +54,11 @@ impl FileTimes {
     pub fn on_created(&mut self, file: FileId, now: u64) {
         // The inode may have belonged to a file that was removed.
         self.all.insert(file, Known { created: Some(now), modified: now, changed: now, examined: None });
+    }
+
+    /// Returns whether a program of the run has created a file.
+    pub fn is_of_run(&self, file: FileId) -> bool {
+        self.all.get(&file).is_some_and(|known| known.created.is_some())
     }
 
     pub fn on_modified(&mut self, file: FileId, now: u64) {

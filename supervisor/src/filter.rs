@@ -4,8 +4,8 @@ use crate::arch;
 use crate::calls::{Call, FCNTL_COMMANDS, IOCTL_REQUESTS};
 use crate::raw::RawCall;
 use crate::trace::OBSERVED_CALLS;
-use seccompiler::SeccompCmpArgLen::{Dword, Qword};
-use seccompiler::SeccompCmpOp::{Eq, MaskedEq, Ne};
+use seccompiler::SeccompCmpArgLen::Dword;
+use seccompiler::SeccompCmpOp::{Eq, MaskedEq};
 use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
 use std::collections::BTreeMap;
 
@@ -34,11 +34,8 @@ pub fn program(is_traced: bool) -> Result<BpfProgram, BackendError> {
 /// that the supervisor keeps track of.
 fn conditional_stops() -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError> {
     let is = |argument, value: u32| SeccompCondition::new(argument, Dword, Eq, value.into());
-    let lacks = |argument, flag: i32| SeccompCondition::new(argument, Dword, MaskedEq(flag as u64), 0);
-    let asks_for_sender = SeccompCondition::new(4, Qword, Ne, 0)?;
     let mut all = vec![
-        (libc::SYS_recvfrom, vec![lacks(3, libc::MSG_DONTWAIT)?, asks_for_sender]),
-        (libc::SYS_recvmsg, vec![lacks(2, libc::MSG_DONTWAIT)?]),
+        (libc::SYS_rt_sigaction, vec![is(0, arch::COUNTER_SIGNAL as u32)?]),
         (
             libc::SYS_fcntl,
             FCNTL_COMMANDS.iter().map(|command| is(1, *command as u32)).collect::<Result<_, _>>()?,

@@ -18,6 +18,7 @@ mod calls;
 mod caveat;
 mod clock_page;
 mod clocks;
+mod counter;
 mod descriptors;
 mod exec;
 mod file_times;
@@ -34,6 +35,7 @@ mod pinning;
 mod polling;
 mod random;
 mod raw;
+mod rescue;
 mod scheduler;
 mod signals;
 mod spawn;
@@ -89,6 +91,8 @@ pub struct Files {
     /// The name under which the programs see that directory, if the system allows it. Unlike the real name, it can be
     /// the same in runs that take place at once.
     pub alias: OsString,
+    /// The programs do not see the entries of the user's temporary directory whose names begin with this.
+    pub hidden_prefix: OsString,
     /// The file to which the system calls are written, for [`first_difference`].
     pub trace: Option<File>,
 }
@@ -170,6 +174,7 @@ pub struct Supervisor {
     file_times: file_times::FileTimes,
     temporary: temporary::Temporary,
     leftovers: leftovers::Leftovers,
+    rescue: rescue::Rescue,
     mailbox: mailbox::Mailbox,
     waiter: waiter::Waiter,
     spawner: spawn::Spawner,
@@ -186,13 +191,13 @@ impl Supervisor {
     ///
     /// # Errors
     /// If the system lacks something that the supervisor needs.
-    pub fn new(config: Config, files: Files) -> io::Result<Supervisor> {
+    pub fn new(config: Config, mut files: Files) -> io::Result<Supervisor> {
         // The watchdog's thread starts first, so that it is not tied to the processor.
         let mut waiter = waiter::Waiter::new()?;
         let network = network::Network::new()?;
-        let trace = trace::Trace::new(files.trace);
+        let trace = trace::Trace::new(files.trace.take());
         let spawner = spawn::Spawner::new(&mut waiter, &files.directory, trace.is_some())?;
-        let temporary = temporary::Temporary::new(&files.directory, &files.alias, spawner.has_namespaces)?;
+        let temporary = temporary::Temporary::new(&files, spawner.has_namespaces)?;
         Ok(Supervisor {
             config,
             now: 0,
@@ -207,6 +212,7 @@ impl Supervisor {
             network,
             file_times: file_times::FileTimes::new(),
             leftovers: leftovers::Leftovers::new(temporary.shared()),
+            rescue: rescue::Rescue::default(),
             temporary,
             waiter,
             spawner,
@@ -239,8 +245,14 @@ impl Supervisor {
 /// # Errors
 /// Why they cannot.
 pub fn check() -> io::Result<()> {
-    let directory = tempfile::Builder::new().prefix("trial-").tempdir()?;
-    let files = Files { directory: directory.path().to_owned(), alias: "trial-check".into(), trace: None };
+    const PREFIX: &str = "trial-check-";
+    let directory = tempfile::Builder::new().prefix(PREFIX).tempdir()?;
+    let files = Files {
+        directory: directory.path().to_owned(),
+        alias: PREFIX.into(),
+        hidden_prefix: PREFIX.into(),
+        trace: None,
+    };
     let attempt = || {
         let config = Config { seed: 0, date: 1 << 30, has_stalls: false, is_isolated: true };
         let mut supervisor = Supervisor::new(config, files)?;

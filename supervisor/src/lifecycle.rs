@@ -95,6 +95,8 @@ impl Supervisor {
             entropy: seed.entropy(),
             timing: seed.timing(),
             cpu: CpuTime::default(),
+            cpu_of_children: 0,
+            counter_action: parent.and_then(|parent| self.processes[&parent].counter_action),
             descriptors: BTreeMap::new(),
             has_new_signal: false,
             has_blocked_signal: false,
@@ -134,6 +136,7 @@ impl Supervisor {
             is_held: false,
             delay: 0,
             polling: Polling::default(),
+            free_calls: 0,
             counter_reads: 0,
             timeouts: 0,
             interruptions: 0,
@@ -176,6 +179,7 @@ impl Supervisor {
         let process = self.process_of(thread);
         thread.tracee = process.leader;
         thread.own_id = process.own_id;
+        process.counter_action = None;
         self.keep_descriptors_across_exec(thread);
         self.timers.on_executed(thread.process);
         self.release_parent(thread.process);
@@ -223,9 +227,14 @@ impl Supervisor {
 
     /// Removes a process that has ended or is ending, or kills it.
     pub(crate) fn end_process(&mut self, id: ProcessId) {
-        let Some(Process { leader, group, parent, descriptors, .. }) = self.processes.remove(&id) else {
+        let Some(Process { leader, group, parent, descriptors, cpu, cpu_of_children, .. }) =
+            self.processes.remove(&id)
+        else {
             return;
         };
+        if let Some(parent) = parent.and_then(|parent| self.processes.get_mut(&parent)) {
+            parent.cpu_of_children += cpu.get() + cpu_of_children;
+        }
         // A peer sees the end of a socket or pipe only when the supervisor's copy is closed too.
         drop(descriptors);
         // The exit code of a process that is already ending stays as it is.
@@ -280,5 +289,8 @@ impl Drop for Supervisor {
             self.kill(group);
         }
         self.leftovers.remove_all();
+        for (private, real) in self.temporary.all_private() {
+            self.rescue.save(&private, real);
+        }
     }
 }

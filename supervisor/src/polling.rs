@@ -11,8 +11,8 @@ const PAUSE_DIVISOR: Time = 16;
 
 const LONGEST_PAUSE: Time = 25_000;
 
-/// The time by which a thread advances the clock by reading it, before it yields.
-const CLOCK_LOOP: Time = 1000;
+/// The time that hundreds of reads of the clock count as, or of calls on files.
+const LONG_LOOP: Time = 1000;
 
 #[derive(Default)]
 pub struct Polling {
@@ -37,10 +37,10 @@ impl Polling {
         self.pause()
     }
 
-    /// Notes that the thread has read the clock hundreds of times without a call. Returns for how long it must pause.
-    pub fn on_clock_loop(&mut self) -> Time {
+    /// Notes that the thread has read the clock or used files hundreds of times without any other call. Returns for how long it must pause.
+    pub fn on_long_loop(&mut self) -> Time {
         self.calls = self.calls.max(FREE_CALLS);
-        self.polled += CLOCK_LOOP;
+        self.polled += LONG_LOOP;
         self.pause()
     }
 

@@ -27,6 +27,8 @@ pub struct Scheduler {
     /// Whether a descriptor may have become ready since the last scan.
     needs_scan: bool,
     turns_since_scan: u32,
+    /// The number of the thread that has had the last turn.
+    last_thread: u32,
     /// The calls since all threads last waited.
     pub busy_calls: u64,
     /// Whether any process has [`crate::state::Process::has_new_signal`].
@@ -57,6 +59,11 @@ impl Supervisor {
     /// Lets the programs run until there is an event, or until the time is at least `until`. The run does not depend
     /// on the values of `until`, but only on the times at which the caller acts.
     pub fn run(&mut self, until: Time) -> Option<Event> {
+        self.run_unless(until, &|| false)
+    }
+
+    /// Like [`Supervisor::run`], but returns `None` early if `is_cancelled` says so, which it asks after each turn.
+    pub fn run_unless(&mut self, until: Time, is_cancelled: &dyn Fn() -> bool) -> Option<Event> {
         loop {
             if let Some(event) = self.events.pop_front() {
                 return Some(event);
@@ -72,11 +79,15 @@ impl Supervisor {
             match self.choose() {
                 Choice::Run(position, cause) => {
                     let thread = self.threads.swap_remove(position);
+                    self.scheduler.last_thread = thread.number;
                     self.take_turn(thread, cause);
                     self.scheduler.touch();
                     self.scheduler.turns_since_scan += 1;
                     if self.scheduler.turns_since_scan >= TURNS_PER_SCAN {
                         self.scan();
+                    }
+                    if is_cancelled() {
+                        return None;
                     }
                 }
                 Choice::Idle(_) if self.scheduler.needs_scan => self.scan(),
@@ -123,7 +134,13 @@ impl Supervisor {
     /// time, after its handicap. So the order is random, but no thread is passed over for long.
     fn choose(&mut self) -> Choice {
         if let Some(position) = self.thread_with_signal() {
-            return Choice::Run(position, Cause::Signal);
+            let thread = &self.threads[position];
+            // A thread that keeps sending itself signals must not keep the others from running.
+            let has_just_run =
+                self.scheduler.last_thread == thread.number && !matches!(thread.next, Next::Wait(_));
+            if !has_just_run || thread.wake_at > self.now {
+                return Choice::Run(position, Cause::Signal);
+            }
         }
         let mut earliest = NEVER;
         let mut best = None;

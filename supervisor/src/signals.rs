@@ -1,14 +1,13 @@
 //! Signals. The kernel queues them, but a stopped thread cannot receive one. So whenever a signal may have been sent,
 //! the supervisor looks for a thread that would receive it, and ends that thread's wait.
 
-use crate::clocks::monotonic;
+use crate::Supervisor;
 use crate::descriptors::Kind;
 use crate::state::{JobChange, Next, ProcessId, Thread, Wait};
 use crate::tracee::{Gone, Tracee, field};
-use crate::{Supervisor, arch};
 use std::collections::BTreeSet;
 
-const fn bit(signal: i32) -> u64 {
+pub const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
@@ -18,8 +17,8 @@ const HARMLESS: u64 = bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINC
 /// The signals that stop a process unless it handles them.
 const STOPPING: u64 = bit(libc::SIGSTOP) | bit(libc::SIGTSTP) | bit(libc::SIGTTIN) | bit(libc::SIGTTOU);
 
-/// So many reads of the cycle counter count as one call that has found nothing to do.
-const COUNTER_READS_PER_CALL: u64 = 16;
+/// The size of the kernel's set of signals.
+pub const SET_SIZE: usize = 8;
 
 /// The signal sets of a thread.
 struct Sets {
@@ -50,6 +49,15 @@ pub fn is_pending(tracee: Tracee, signal: i32) -> bool {
     Sets::of(tracee).pending & bit(signal) != 0
 }
 
+/// Returns whether a thread's process has a handler for one of the first 32 signals.
+pub fn is_caught(tracee: Tracee, signal: i32) -> bool {
+    // This file is shorter than `status`. Its 34th field has the set.
+    let stat = tracee.procfs(&format!("task/{}/stat", tracee.0));
+    let caught =
+        stat.rsplit_once(") ").and_then(|(_, fields)| fields.split(' ').nth(31)?.parse::<u64>().ok());
+    caught.is_none_or(|caught| caught & bit(signal) != 0)
+}
+
 impl Supervisor {
     /// Notes that a process may have been sent a signal.
     pub(crate) fn note_signal(&mut self, process: ProcessId) {
@@ -69,7 +77,7 @@ impl Supervisor {
         self.scheduler.has_signals = true;
     }
 
-    /// Lets the threads that wait for a child, a signal or a FIFO check again.
+    /// Lets the threads that wait for a child or a signal check again.
     pub(crate) fn wake_for_change(&mut self) {
         for thread in &mut self.threads {
             if matches!(thread.next, Next::Wait(Wait::Change)) {
@@ -157,17 +165,8 @@ impl Supervisor {
     pub(crate) fn on_signal(&mut self, thread: &mut Thread, signal: i32) -> Result<(), Gone> {
         let tracee = thread.tracee;
         let mut info = tracee.signal_info()?;
-        if signal == arch::COUNTER_SIGNAL
-            && let Some(registers) =
-                tracee.registers()?.after_counter_read(tracee, &info, monotonic(self.now + 1))
-        {
-            self.spend(thread, 1);
-            thread.counter_reads += 1;
-            if thread.counter_reads.is_multiple_of(COUNTER_READS_PER_CALL) {
-                let pause = thread.polling.on_idle_call();
-                thread.pause(self.now, pause);
-            }
-            return tracee.set_registers(registers);
+        if self.execute_counter_read(thread, &info)? {
+            return Ok(());
         }
         if info.code == libc::SI_TIMER {
             info.detail = self.timers.on_received(thread.process, info.source);

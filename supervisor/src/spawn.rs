@@ -160,6 +160,7 @@ impl Supervisor {
         for (name, value) in arch::NO_HARDWARE_ENTROPY {
             command.environment.entry(name.into()).or_insert_with(|| value.into());
         }
+        self.caveats.extend(self.temporary.private_paths_in(&command.words).into_iter().map(Caveat::Private));
         let starts = self.spawner.starts.entry(container).or_default();
         let seed = Seed::of_group(self.config.seed, container, *starts);
         *starts += 1;

@@ -86,6 +86,11 @@ pub struct Process {
     pub entropy: Random,
     pub timing: Random,
     pub cpu: CpuTime,
+    /// The CPU time of its descendants that have ended.
+    pub cpu_of_children: Time,
+    /// The kernel's `struct sigaction` for the signal that a read of the cycle counter raises, if it has a handler: the
+    /// handler, the flags, the restorer and the mask.
+    pub counter_action: Option<[u64; 4]>,
     /// What is known about the descriptors that the process has used since it has opened them.
     pub descriptors: BTreeMap<FdNumber, Rc<Descriptor>>,
     /// Whether a signal may be pending that no thread blocks.
@@ -129,6 +134,8 @@ pub struct Thread {
     /// How late the thread is when its current wait ends.
     pub delay: Time,
     pub polling: Polling,
+    /// The calls on files that it has made in a row.
+    pub free_calls: u64,
     /// How often it has read the processor's cycle counter.
     pub counter_reads: u64,
     /// The number of waits in a row that have timed out.
@@ -149,7 +156,9 @@ pub struct CallState {
     pub waits_since: Option<Time>,
     /// The bytes that it has transferred so far.
     pub transferred: usize,
-    /// The reading end of the FIFO that it is opening, which the supervisor holds meanwhile.
+    /// The FIFO that it is opening for writing, while that has no reader.
+    pub unread_fifo: Option<FileId>,
+    /// The end of the FIFO that it is opening, which the supervisor holds in its place until the call has returned.
     pub fifo: Option<Rc<Descriptor>>,
 }
 
@@ -188,7 +197,7 @@ pub enum Wait {
     Signal {
         mask: Option<u64>,
     },
-    /// The end of a process, a new signal, or a new reader of a FIFO. Then the call is handled again.
+    /// The end of a process, or a new signal. Then the call is handled again.
     Change,
     /// A record lock of this process. The call is handled again at the deadline.
     Lock {

@@ -8,16 +8,22 @@
 //! Without a namespace, and if the user's temporary directory is the working directory, `TMPDIR` names a private
 //! directory instead. It has a symbolic link to each existing entry.
 
+use crate::Files;
 use crate::state::ContainerId;
 use crate::steps::{OnFailure, Script, Step, c_path};
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 const SHARED_MEMORY: &str = "/dev/shm";
+
+/// The beginning of the directory in which each JVM has a file with its process id as the name. It is not the user's
+/// own, and the ids of another PID namespace would collide with those in it.
+const JVM_REGISTRY: &[u8] = b"hsperfdata_";
 
 /// The first descriptor through which a new process reaches the directories that it covers.
 const FIRST_HELD: i32 = 10;
@@ -29,6 +35,7 @@ pub struct Temporary {
     /// The directory of the run, and the path at which the programs see it if that is another.
     run: PathBuf,
     alias: Option<PathBuf>,
+    hidden_prefix: OsString,
     /// The user's temporary directory, which has the run's.
     of_user: PathBuf,
     /// The directories that are covered. Each precedes those within it.
@@ -44,8 +51,8 @@ fn entries_of(directory: &Path) -> impl Iterator<Item = fs::DirEntry> {
 }
 
 impl Temporary {
-    pub fn new(run: &Path, alias: &OsStr, has_namespaces: bool) -> io::Result<Temporary> {
-        let run = run.canonicalize()?;
+    pub fn new(files: &Files, has_namespaces: bool) -> io::Result<Temporary> {
+        let run = files.directory.canonicalize()?;
         let of_user = run.parent().ok_or(io::ErrorKind::InvalidInput)?.to_owned();
         let working = std::env::current_dir().unwrap_or_default();
         let all = [Path::new("/tmp"), Path::new(SHARED_MEMORY), &of_user];
@@ -60,8 +67,9 @@ impl Temporary {
                 shared.push(directory);
             }
         }
-        let alias = covered.contains(&of_user).then(|| of_user.join(alias));
-        Ok(Temporary { run, alias, of_user, covered, shared, mounted: BTreeMap::new() })
+        let alias = covered.contains(&of_user).then(|| of_user.join(&files.alias));
+        let hidden_prefix = files.hidden_prefix.clone();
+        Ok(Temporary { run, alias, hidden_prefix, of_user, covered, shared, mounted: BTreeMap::new() })
     }
 
     pub fn alias(&self) -> Option<&Path> {
@@ -124,7 +132,7 @@ impl Temporary {
                 // What the container has created itself hides a later entry of the same name.
                 let is_own =
                     storage.as_ref().is_some_and(|storage| storage.join(&name).symlink_metadata().is_ok());
-                if !is_own && Some(entry.path()) != self.alias {
+                if !is_own && !self.is_hidden(&entry) {
                     mounting.extend(steps_for_entry(&entry, &real.join(&name), &mut mounted));
                 }
             }
@@ -144,6 +152,53 @@ impl Temporary {
         Ok(holding)
     }
 
+    /// Returns whether an entry is left out. The names of the owner's entries may differ from run to run.
+    fn is_hidden(&self, entry: &fs::DirEntry) -> bool {
+        let path = entry.path();
+        let has_prefix = |prefix: &[u8]| entry.file_name().as_bytes().starts_with(prefix);
+        path == self.run
+            || Some(path) == self.alias
+            || has_prefix(self.hidden_prefix.as_bytes())
+            || has_prefix(JVM_REGISTRY)
+    }
+
+    /// Returns the paths in a command that would be new entries of a covered directory. The user may expect to find
+    /// those after the run.
+    pub fn private_paths_in(&self, words: &[OsString]) -> Vec<PathBuf> {
+        let is_in_path = |letter: char| letter.is_alphanumeric() || "/._-".contains(letter);
+        let mut all = Vec::new();
+        for word in words {
+            for path in word.to_string_lossy().split(|letter| !is_in_path(letter)).map(Path::new) {
+                let is_entry =
+                    |path: &&Path| self.covered.iter().any(|covered| path.parent() == Some(covered));
+                let entry = path.ancestors().find(is_entry);
+                all.extend(
+                    entry.filter(|entry| !entry.exists() && Some(*entry) != self.alias()).map(Path::to_owned),
+                );
+            }
+        }
+        all
+    }
+
+    /// Returns each private directory that is on a disk, with the real one for which it stands.
+    pub fn all_private(&self) -> Vec<(PathBuf, &Path)> {
+        let real: BTreeSet<&Path> =
+            self.covered.iter().chain([&self.of_user]).map(PathBuf::as_path).collect();
+        let mut all = Vec::new();
+        for container in self.mounted.keys() {
+            all.extend(real.iter().filter_map(|real| Some((self.storage(*container, real)?, *real))));
+        }
+        all
+    }
+
+    /// Returns where a container's own entry with the name of a real one is, if it could be renamed to that.
+    pub fn replacement_for(&self, container: ContainerId, real: &Path) -> Option<PathBuf> {
+        let directory = real.parent()?;
+        let storage = self.storage(container, directory)?;
+        let is_same_device = storage.metadata().ok()?.dev() == directory.metadata().ok()?.dev();
+        is_same_device.then_some(storage.join(real.file_name()?))
+    }
+
     /// Removes the empty files and directories on which the container's previous group had real entries mounted.
     fn remove_mount_points(&mut self, container: ContainerId) {
         for path in self.mounted.remove(&container).unwrap_or_default() {
@@ -158,7 +213,7 @@ impl Temporary {
     fn linked_directory(&self, container: ContainerId) -> io::Result<PathBuf> {
         let directory = self.storage(container, &self.of_user).expect("the user's directory has storage");
         create_temporary(&directory)?;
-        for entry in entries_of(&self.of_user).take(MOST_ENTRIES) {
+        for entry in entries_of(&self.of_user).filter(|entry| !self.is_hidden(entry)).take(MOST_ENTRIES) {
             // The link exists after an earlier start.
             std::os::unix::fs::symlink(entry.path(), directory.join(entry.file_name())).ok();
         }

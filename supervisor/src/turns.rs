@@ -17,8 +17,10 @@ use std::time::Instant;
 /// One call in this many ends the turn of its thread.
 const CALLS_PER_TURN: u64 = 16;
 
-/// After this many calls on files in a row, one counts as an ordinary call.
-const MOST_FREE_CALLS: u32 = 50_000;
+/// A thread that makes this many calls on files in a row may be polling. From then on, it pauses after each
+/// [`FREE_CALLS_PER_PAUSE`].
+const MOST_FREE_CALLS: u64 = 50_000;
+const FREE_CALLS_PER_PAUSE: u64 = 200;
 
 /// A call costs one more microsecond after each time that this many were made without all threads waiting.
 const CALLS_PER_INCREASE: u64 = 5_000;
@@ -91,12 +93,11 @@ impl Supervisor {
     }
 
     fn run_thread(&mut self, thread: &mut Thread, cause: Cause) -> Result<Turn, Gone> {
-        let mut free_calls = 0;
         if let Next::Loose = thread.next {
             thread.wake_at = self.now + LOOSE_INTERVAL;
             let Some(stop) = self.waiter.poll(thread.tracee) else { return Ok(Turn::Ends) };
             thread.wake_at = self.now;
-            return self.on_stop(thread, stop, &mut free_calls);
+            return self.on_stop(thread, stop);
         }
         let delay = std::mem::take(&mut thread.delay);
         if delay >= stalls::NOTABLE && cause == Cause::Ready {
@@ -131,7 +132,7 @@ impl Supervisor {
             let stop = self.resume(thread)?;
             self.spend(thread, thread.page.advance());
             thread.wake_at = self.now;
-            match self.on_stop(thread, stop, &mut free_calls)? {
+            match self.on_stop(thread, stop)? {
                 Turn::Continues => {}
                 turn => return Ok(turn),
             }
@@ -175,10 +176,10 @@ impl Supervisor {
         Ok(self.waiter.wait(tracee, leader))
     }
 
-    fn on_stop(&mut self, thread: &mut Thread, stop: Stop, free_calls: &mut u32) -> Result<Turn, Gone> {
+    fn on_stop(&mut self, thread: &mut Thread, stop: Stop) -> Result<Turn, Gone> {
         thread.next = Next::Continue;
         match stop {
-            Stop::Call => self.on_call(thread, free_calls),
+            Stop::Call => self.on_call(thread),
             Stop::Signal(libc::SIGSTOP) if watchdog::has_sent(&thread.tracee.signal_info()?) => {
                 self.on_watchdog(thread)
             }
@@ -202,7 +203,7 @@ impl Supervisor {
         }
     }
 
-    fn on_call(&mut self, thread: &mut Thread, free_calls: &mut u32) -> Result<Turn, Gone> {
+    fn on_call(&mut self, thread: &mut Thread) -> Result<Turn, Gone> {
         thread.call = CallState { registers: thread.tracee.registers()?, ..CallState::default() };
         let call = Call::of(thread.call.registers.call());
         self.trace_start(thread, call);
@@ -212,15 +213,11 @@ impl Supervisor {
             return Ok(Turn::Continues);
         };
         let outcome = match self.handle_call(thread, call)? {
-            Outcome::Free(next) if *free_calls < MOST_FREE_CALLS => {
-                thread.next = next;
-                *free_calls += 1;
-                return Ok(Turn::Continues);
-            }
-            Outcome::Free(next) => Outcome::Idle(next),
+            Outcome::Free(next) => return Ok(self.after_free_call(thread, next)),
             Outcome::Exited => return Ok(Turn::Exited),
             outcome => outcome,
         };
+        thread.free_calls = 0;
         self.charge(thread);
         let is_ready = matches!(outcome, Outcome::Done(Next::Execute) | Outcome::Woke(Next::Execute));
         let ends = self.apply(thread, outcome)
@@ -231,6 +228,20 @@ impl Supervisor {
             thread.next = Next::Wait(Wait::Retry);
         }
         Ok(if ends { Turn::Ends } else { Turn::Continues })
+    }
+
+    fn after_free_call(&mut self, thread: &mut Thread, next: Next) -> Turn {
+        thread.free_calls += 1;
+        let pauses = thread.free_calls >= MOST_FREE_CALLS + FREE_CALLS_PER_PAUSE;
+        // During the pause, another thread may change what the supervisor has found.
+        thread.next = if pauses && matches!(next, Next::Execute) { Next::Wait(Wait::Retry) } else { next };
+        if !pauses {
+            return Turn::Continues;
+        }
+        thread.free_calls = MOST_FREE_CALLS;
+        let pause = thread.polling.on_long_loop();
+        thread.pause(self.now, pause);
+        Turn::Ends
     }
 
     /// Lets time pass in which a thread runs.
@@ -269,11 +280,8 @@ impl Supervisor {
             }
             Outcome::Yield => {
                 let is_clock_loop = thread.page.has_most_reads();
-                let pause = if is_clock_loop {
-                    thread.polling.on_clock_loop()
-                } else {
-                    thread.polling.on_idle_call()
-                };
+                let pause =
+                    if is_clock_loop { thread.polling.on_long_loop() } else { thread.polling.on_idle_call() };
                 thread.pause(self.now, 1 + pause);
                 Next::Return(0)
             }

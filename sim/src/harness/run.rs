@@ -62,7 +62,7 @@ pub(crate) fn run(
         Event::Warning(warning) => warnings.push(warning),
         Event::Ended { history, .. } => clusters.push(*history),
     };
-    let mut host = start_host(plan, schedule, seed, &program, calls)?;
+    let mut host = start_host(plan, schedule, seed, &program, calls, is_cancelled)?;
     let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
     if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
         return Ok(None);
@@ -78,13 +78,14 @@ pub(crate) fn run(
     Ok(Some(Run { history, program }))
 }
 
-fn start_host(
+fn start_host<'a>(
     plan: &Plan,
     schedule: &Schedule,
     seed: u64,
     program: &Program,
     calls: Calls,
-) -> Result<Box<dyn Host>, Problem> {
+    is_cancelled: &'a dyn Fn() -> bool,
+) -> Result<Box<dyn Host + 'a>, Problem> {
     if plan.clock == Clock::Real {
         let host =
             RealHost::new().map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
@@ -103,8 +104,10 @@ fn start_host(
         is_isolated: plan.is_isolated,
         directory: program.data().path().to_owned(),
         alias: program.data().usual_name(),
+        hidden_prefix: Program::PREFIX,
         trace,
         warn: Arc::clone(&plan.warn),
+        is_cancelled,
     };
     supervised::start(options).map_err(cannot_start)
 }

@@ -32,7 +32,7 @@ pub(crate) enum Clock {
 pub(crate) type Warn = Arc<dyn Fn(&str) + Send + Sync>;
 
 /// What determines a run in virtual time, besides the programs and their files.
-pub(crate) struct VirtualTime {
+pub(crate) struct VirtualTime<'a> {
     pub seed: u64,
     /// Whether threads and processes are sometimes late, as on a busy machine.
     pub has_stalls: bool,
@@ -44,10 +44,14 @@ pub(crate) struct VirtualTime {
     pub directory: PathBuf,
     /// The name under which the programs see that directory, if the system allows it.
     pub alias: String,
+    /// The beginning of the names of the caller's other temporary files, which the programs do not see.
+    pub hidden_prefix: &'static str,
     /// The file to which the system calls are written.
     pub trace: Option<File>,
     /// Is called when a program has reached a server outside the run.
     pub warn: Warn,
+    /// Ends a wait with [`Stop::Interrupted`]. Busy programs can take minutes of real time for one.
+    pub is_cancelled: &'a dyn Fn() -> bool,
 }
 
 /// Something that has happened in virtual time, and may explain why a run fails or does not repeat.
@@ -65,6 +69,8 @@ pub(crate) enum Concern {
     RealData,
     /// A program has created files in a temporary directory that it shares with the machine.
     Sharing,
+    /// A file that the command names does not outlast the run.
+    Discarded,
     /// Most programs repeat in spite of it.
     Minor,
     /// A system call was refused. Most programs then use another.

@@ -4,7 +4,7 @@
 
 use super::interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal,
-    VirtualTime, Warn,
+    Stop, VirtualTime, Warn,
 };
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,7 +24,7 @@ const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];
 /// How long after an exit it is reported. The last requests of the program arrive in this time.
 const EXIT_DELAY: supervisor::Time = 5_000;
 
-struct SupervisedHost {
+struct SupervisedHost<'a> {
     supervisor: Supervisor,
     /// The date at which the run has begun, in seconds since 1970.
     date: u64,
@@ -34,6 +34,7 @@ struct SupervisedHost {
     /// The exits that have not been reported yet, the earliest first.
     exits: VecDeque<DelayedExit>,
     warn: Warn,
+    is_cancelled: &'a dyn Fn() -> bool,
 }
 
 struct DelayedExit {
@@ -43,10 +44,22 @@ struct DelayedExit {
 }
 
 /// Creates a host with a loopback network of its own.
-pub(crate) fn start(options: VirtualTime) -> io::Result<Box<dyn Host>> {
-    let VirtualTime { seed, has_stalls, date, is_isolated, directory, alias, trace, warn } = options;
+pub(crate) fn start(options: VirtualTime<'_>) -> io::Result<Box<dyn Host + '_>> {
+    let VirtualTime {
+        seed,
+        has_stalls,
+        date,
+        is_isolated,
+        directory,
+        alias,
+        hidden_prefix,
+        trace,
+        warn,
+        is_cancelled,
+    } = options;
     let date = u64::try_from(date.0).expect("a run begins after 1970");
-    let files = supervisor::Files { directory, alias: alias.into(), trace };
+    let files =
+        supervisor::Files { directory, alias: alias.into(), hidden_prefix: hidden_prefix.into(), trace };
     let supervisor = Supervisor::new(Config { seed, date, has_stalls, is_isolated }, files)?;
     Ok(Box::new(SupervisedHost {
         supervisor,
@@ -55,6 +68,7 @@ pub(crate) fn start(options: VirtualTime) -> io::Result<Box<dyn Host>> {
         started: 0,
         exits: VecDeque::new(),
         warn,
+        is_cancelled,
     }))
 }
 
@@ -73,14 +87,15 @@ fn concern_of(caveat: &supervisor::Caveat) -> Concern {
     match caveat {
         Unhandled { .. } | Spins(_) | NeverIdle(_) | Unreadable(_) | RandomAddresses => Concern::Repeat,
         Outside(_) => Concern::RealData,
-        SharedDirectory { .. } | SharedIpc => Concern::Sharing,
+        SharedDirectory(_) | SharedIpc => Concern::Sharing,
+        Private(_) => Concern::Discarded,
         RealProcessIds | RealUdp => Concern::Minor,
         Refused { .. } => Concern::RefusedCall,
         Isolated(_) => Concern::RefusedConnection,
     }
 }
 
-impl SupervisedHost {
+impl SupervisedHost<'_> {
     /// Returns `None` for an exit, which is reported later, for a warning, and for an event of a process that was
     /// killed since.
     fn translate(&mut self, event: supervisor::Event) -> Option<Event> {
@@ -128,7 +143,7 @@ impl SupervisedHost {
     }
 }
 
-impl Host for SupervisedHost {
+impl Host for SupervisedHost<'_> {
     fn clock(&self) -> Clock {
         Clock::Virtual
     }
@@ -149,12 +164,13 @@ impl Host for SupervisedHost {
                 let DelayedExit { process, exit, .. } = self.exits.pop_front()?;
                 return Some(Event::Process(process, ProcessEvent::Exited(exit)));
             }
-            match self.supervisor.run(until.min(next_exit)) {
+            match self.supervisor.run_unless(until.min(next_exit), self.is_cancelled) {
                 Some(event) => {
                     if let Some(event) = self.translate(event) {
                         return Some(event);
                     }
                 }
+                None if (self.is_cancelled)() => return Some(Event::Stop(Stop::Interrupted)),
                 None if next_exit <= until => {}
                 None => break,
             }

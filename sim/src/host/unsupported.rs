@@ -9,7 +9,7 @@ pub(crate) fn check() -> io::Result<()> {
     Err(unsupported())
 }
 
-pub(crate) fn start(_: VirtualTime) -> io::Result<Box<dyn Host>> {
+pub(crate) fn start(_: VirtualTime<'_>) -> io::Result<Box<dyn Host + '_>> {
     Err(unsupported())
 }
 

@@ -33,6 +33,12 @@ pub enum Call {
         mask: Address,
     },
     Transfer(Transfer),
+    /// Reads a file at a position, and never waits.
+    ReadAt {
+        fd: FdNumber,
+        buffers: Buffers,
+        position: u64,
+    },
     /// The kernel copies from another descriptor. Only with `sendfile` can it `may_be_socket`.
     Copy {
         to: FdNumber,
@@ -249,7 +255,7 @@ pub enum SocketCall {
     Listen,
     Connect(GivenAddress),
     Accept { peer: SizedResult, flags: i32 },
-    Shutdown,
+    Shutdown { how: i32 },
     OwnName(SizedResult),
     PeerName(SizedResult),
     GetOption { level: i32, name: i32, value: SizedResult },
@@ -289,6 +295,8 @@ pub enum PathCall {
         to: PathAt,
     },
     Truncate(PathAt),
+    /// Changes the rights or the owner.
+    SetAttributes(PathAt),
     /// Changes the content of a file, but never waits.
     WriteAt {
         fd: FdNumber,
@@ -308,7 +316,10 @@ impl PathCall {
             PathCall::Open { path, .. }
             | PathCall::OpenHow { path, .. }
             | PathCall::SetTimes { path, .. } => Some(path),
-            PathCall::Create(path) | PathCall::Remove(path) | PathCall::Truncate(path) => Some(path),
+            PathCall::Create(path)
+            | PathCall::Remove(path)
+            | PathCall::Truncate(path)
+            | PathCall::SetAttributes(path) => Some(path),
             PathCall::Rename { to, .. } | PathCall::Link { to, .. } => Some(to),
             PathCall::WriteAt { .. } => None,
         }
@@ -337,6 +348,10 @@ pub enum SignalCall {
         fd: FdNumber,
         set: Address,
         flags: i32,
+    },
+    /// Sets the action for the signal that a read of the cycle counter raises, unless `new` is null.
+    SetCounterAction {
+        new: Address,
     },
     /// Asks the kernel for a signal whenever something happens to a descriptor.
     AskForIoSignals,

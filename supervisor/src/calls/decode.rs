@@ -1,6 +1,7 @@
 //! Reads a [`Call`] from the registers. The fields of each variant are written here in the order of the arguments.
 
 use super::call::*;
+use crate::arch;
 use crate::clocks::{Timeout, Unit};
 use crate::raw::{Address, Arguments, FdNumber, RawCall};
 use nix::errno::Errno;
@@ -31,7 +32,7 @@ impl Call {
     pub fn of(raw: RawCall) -> Option<Call> {
         let number = raw.number;
         let next = &mut raw.reader();
-        // A function that does not know the number takes no argument.
+        // A function takes no argument of a number that a later one knows.
         transfer(number, next)
             .or_else(|| wait(number, next))
             .or_else(|| time(number, next))
@@ -247,7 +248,7 @@ fn socket(number: i64, next: &mut Arguments) -> Option<Call> {
         libc::SYS_accept4 => {
             Call::Socket(next.take(), SocketCall::Accept { peer: next.sized_result(), flags: next.take() })
         }
-        libc::SYS_shutdown => Call::Socket(next.take(), SocketCall::Shutdown),
+        libc::SYS_shutdown => Call::Socket(next.take(), SocketCall::Shutdown { how: next.take() }),
         libc::SYS_getsockname => Call::Socket(next.take(), SocketCall::OwnName(next.sized_result())),
         libc::SYS_getpeername => Call::Socket(next.take(), SocketCall::PeerName(next.sized_result())),
         libc::SYS_getsockopt => Call::Socket(
@@ -270,6 +271,16 @@ fn socket(number: i64, next: &mut Arguments) -> Option<Call> {
 fn file(number: i64, next: &mut Arguments) -> Option<Call> {
     const RENAMEAT: i64 = syscalls::Sysno::renameat as i64;
     Some(match number {
+        libc::SYS_pread64 => Call::ReadAt {
+            fd: next.take(),
+            buffers: Buffers::One { address: next.take(), length: next.take() },
+            position: next.take(),
+        },
+        libc::SYS_preadv | libc::SYS_preadv2 => Call::ReadAt {
+            fd: next.take(),
+            buffers: Buffers::Vector { address: next.take(), count: next.take() },
+            position: next.take(),
+        },
         libc::SYS_fstat => Call::Stat { path: Address::NULL, result: next.skip(1).take(), is_statx: false },
         libc::SYS_newfstatat => {
             Call::Stat { path: next.skip(1).take(), result: next.take(), is_statx: false }
@@ -288,6 +299,10 @@ fn file(number: i64, next: &mut Arguments) -> Option<Call> {
                 PathCall::Rename { from: next.path_at(), to: next.path_at(), flags: next.take() }
             }
             libc::SYS_linkat => PathCall::Link { from: next.path_at(), to: next.path_at() },
+            libc::SYS_fchmodat | libc::SYS_fchownat => PathCall::SetAttributes(next.path_at()),
+            libc::SYS_fchmod | libc::SYS_fchown => {
+                PathCall::SetAttributes(PathAt { directory: next.take(), name: Address::NULL })
+            }
             libc::SYS_truncate => PathCall::Truncate(next.path()),
             libc::SYS_pwrite64
             | libc::SYS_pwritev
@@ -322,6 +337,9 @@ fn signal(number: i64, next: &mut Arguments) -> Option<SignalCall> {
         },
         libc::SYS_signalfd4 => {
             SignalCall::Signalfd { fd: next.take(), set: next.take(), flags: next.skip(1).take() }
+        }
+        libc::SYS_rt_sigaction if next.take::<i32>() == arch::COUNTER_SIGNAL => {
+            SignalCall::SetCounterAction { new: next.take() }
         }
         libc::SYS_mq_notify => SignalCall::AskForIoSignals,
         _ => return None,
@@ -458,6 +476,7 @@ fn legacy(number: i64, next: &mut Arguments) -> Option<Call> {
                 PathCall::Open { path: next.path(), flags: libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC }
             }
             libc::SYS_mkdir | libc::SYS_mknod => PathCall::Create(next.path()),
+            libc::SYS_chmod | libc::SYS_chown => PathCall::SetAttributes(next.path()),
             libc::SYS_symlink => PathCall::Create(next.skip(1).path()),
             libc::SYS_unlink | libc::SYS_rmdir => PathCall::Remove(next.path()),
             libc::SYS_rename => PathCall::Rename { from: next.path(), to: next.path(), flags: 0 },

@@ -3,14 +3,13 @@
 
 use super::outcome::{Failed, Handled, Outcome};
 use crate::descriptors::{Descriptor, Fd, Kind};
-use crate::state::{Next, Thread, Wait};
+use crate::state::{FileId, Next, Thread, Wait};
 use crate::{NEVER, Supervisor, Time};
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::sys::stat::Mode;
 use nix::sys::statfs::statfs;
 use std::path::Path;
-use std::rc::Rc;
 
 /// How often a writer looks for a reader outside the run.
 const RETRY_INTERVAL: Time = 1_000_000;
@@ -29,54 +28,66 @@ fn has_writer(reader: &Descriptor) -> bool {
 }
 
 impl Supervisor {
-    pub(super) fn open_fifo(&mut self, thread: &mut Thread, path: &Path, flags: i32) -> Handled {
+    pub(super) fn open_fifo(
+        &mut self,
+        thread: &mut Thread,
+        path: &Path,
+        file: FileId,
+        flags: i32,
+    ) -> Handled {
         let is_unnamed = statfs(path).is_ok_and(|system| system.filesystem_type().0 as u64 == PIPEFS_MAGIC);
         if is_unnamed || flags & libc::O_EXCL != 0 {
             return Err(Failed::LeftToKernel);
         }
-        let may_wait = flags & libc::O_NONBLOCK == 0;
-        let mut writer = None;
-        match flags & libc::O_ACCMODE {
-            libc::O_RDONLY if may_wait => {
-                let reader = self.reader_for(thread, path)?;
+        // If the supervisor may not open the FIFO, the kernel reports that or waits.
+        let open = |access| open_at_once(path, access).map_err(|_| Failed::LeftToKernel);
+        let hold = |end| Descriptor::with_copy(Kind::Pipe, end);
+        // The process that has opened the other end may have closed it again, and the call would wait for the next.
+        let other_end = match flags & libc::O_ACCMODE {
+            _ if flags & libc::O_NONBLOCK != 0 => None,
+            libc::O_RDONLY => {
+                if thread.call.fifo.is_none() {
+                    thread.call.fifo = Some(hold(open(OFlag::O_RDONLY)?));
+                    self.after_fifo_opened(path, file);
+                }
+                let reader = thread.call.fifo.clone().expect("the FIFO is open");
                 if !has_writer(&reader) {
                     let all = vec![(reader, libc::POLLIN)];
                     return Ok(Outcome::Wait(Wait::Descriptors { all, on_timeout: None, mask: None }, NEVER));
                 }
-                // The writer may have closed its end again, and the call would then wait for another.
-                writer = Some(open_at_once(path, OFlag::O_WRONLY).map_err(|_| Failed::LeftToKernel)?);
+                Some(open(OFlag::O_WRONLY)?)
             }
-            libc::O_WRONLY if may_wait => match open_at_once(path, OFlag::O_WRONLY) {
-                Ok(own) => writer = Some(own),
-                Err(Errno::ENXIO) => return Ok(Outcome::Wait(Wait::Change, self.now + RETRY_INTERVAL)),
+            libc::O_WRONLY if thread.call.fifo.is_some() => Some(open(OFlag::O_RDONLY)?),
+            libc::O_WRONLY => match open_at_once(path, OFlag::O_WRONLY) {
+                Err(Errno::ENXIO) => {
+                    thread.call.unread_fifo = Some(file);
+                    return Ok(Outcome::Wait(Wait::Retry, self.now + RETRY_INTERVAL));
+                }
                 Err(_) => return Err(Failed::LeftToKernel),
+                Ok(writer) => Some(writer),
             },
-            _ => {}
-        }
+            _ => None,
+        };
         self.execute(thread)?;
-        drop(writer);
+        drop(other_end);
         thread.call.fifo = None;
-        self.wake_for_fifo();
+        thread.call.unread_fifo = None;
+        self.after_fifo_opened(path, file);
         Ok(Outcome::Done(Next::Continue))
     }
 
-    /// Returns the reading end that stands for a thread's own while it waits. With it, a writer can open the FIFO.
-    fn reader_for(&mut self, thread: &mut Thread, path: &Path) -> Result<Rc<Descriptor>, Failed> {
-        if let Some(reader) = &thread.call.fifo {
-            return Ok(Rc::clone(reader));
-        }
-        let reader = open_at_once(path, OFlag::O_RDONLY).map_err(|_| Failed::LeftToKernel)?;
-        self.wake_for_change();
-        Ok(Rc::clone(thread.call.fifo.insert(Descriptor::with_copy(Kind::Pipe, reader))))
-    }
-
-    /// Lets the threads that are opening a FIFO check again.
-    fn wake_for_fifo(&mut self) {
-        for thread in &mut self.threads {
-            if thread.call.fifo.is_some() && matches!(thread.next, Next::Wait(_)) {
+    /// Lets the threads that are opening a FIFO check again. A writer counts as one from the moment it has a reader.
+    fn after_fifo_opened(&mut self, path: &Path, file: FileId) {
+        for thread in self.threads.iter_mut().filter(|thread| matches!(thread.next, Next::Wait(_))) {
+            if thread.call.unread_fifo == Some(file)
+                && let Ok(writer) = open_at_once(path, OFlag::O_WRONLY)
+            {
+                thread.call.unread_fifo = None;
+                thread.call.fifo = Some(Descriptor::with_copy(Kind::Pipe, writer));
+            }
+            if thread.call.fifo.is_some() {
                 thread.retry(self.now);
             }
         }
-        self.wake_for_change();
     }
 }

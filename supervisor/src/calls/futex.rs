@@ -208,7 +208,13 @@ impl Supervisor {
         for thread in &mut self.threads {
             let Some(wait) = futex_of(thread) else { continue };
             let owner = (wait.value & FUTEX_TID_MASK) as i32;
-            if !ended.contains(&owner) || thread.tracee.int(wait.address) == Ok(wait.value) {
+            let is_of_owner = ended.contains(&owner);
+            if !is_of_owner && wait.is_private {
+                continue;
+            }
+            // The word that the kernel clears at the end of a thread need not have had its id.
+            let value = thread.tracee.int(wait.address);
+            if value == Ok(wait.value) || !is_of_owner && value != Ok(0) {
                 continue;
             }
             if wait.is_lock() {

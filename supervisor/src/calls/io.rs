@@ -8,7 +8,7 @@ use crate::descriptors::{Descriptor, Kind, poll};
 use crate::raw::{Address, FdNumber};
 use crate::state::{FileId, Next, Thread, Wait};
 use crate::tracee::Gone;
-use crate::{Event, NEVER, Supervisor};
+use crate::{Event, NEVER, Supervisor, Time};
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::socket::{MsgFlags, SockType, getsockopt, recv, send, sockopt};
@@ -23,11 +23,18 @@ const LARGEST_WAKE_UP: usize = 8;
 /// The most bytes that the supervisor moves at once.
 const PART: usize = 64 << 10;
 
+/// How often a call is handled again that waits for more bytes than its socket has, although that is ready.
+const PEEK_INTERVAL: Time = 1000;
+
 impl Direction {
     /// Returns the event of a descriptor that is ready for a transfer in this direction.
     pub fn event(self) -> i16 {
         if self == Direction::In { libc::POLLIN } else { libc::POLLOUT }
     }
+}
+
+fn total_of(parts: &[(Address, usize)]) -> usize {
+    parts.iter().fold(0, |total, (_, length)| total.saturating_add(*length))
 }
 
 /// Returns the rest of the buffer that has the byte at `position`.
@@ -48,7 +55,9 @@ impl Supervisor {
             (Kind::Random, Direction::In) => {
                 return self.fill_randomly(thread, &transfer.buffers.parts(thread.tracee)?);
             }
-            (Kind::Procfs(path), Direction::In) => return self.read_procfs(thread, path, transfer),
+            (Kind::Procfs(path), Direction::In) => {
+                return self.read_procfs(thread, path, transfer.fd, transfer.buffers, None);
+            }
             (Kind::File(file), Direction::Out) => {
                 self.on_file_write(thread, *file, transfer.buffers)?;
                 return Err(Failed::LeftToKernel);
@@ -73,6 +82,20 @@ impl Supervisor {
         }
     }
 
+    pub(super) fn read_at(
+        &mut self,
+        thread: &Thread,
+        fd: FdNumber,
+        buffers: Buffers,
+        position: u64,
+    ) -> Handled {
+        match &self.descriptor(thread, fd)?.kind {
+            Kind::Random => self.fill_randomly(thread, &buffers.parts(thread.tracee)?),
+            Kind::Procfs(path) => self.read_procfs(thread, path, fd, buffers, Some(position)),
+            _ => Err(Failed::LeftToKernel),
+        }
+    }
+
     /// Handles a transfer on a descriptor that can make it wait.
     pub(super) fn transfer_when_ready(
         &mut self,
@@ -81,12 +104,15 @@ impl Supervisor {
         descriptor: &Rc<Descriptor>,
     ) -> Handled {
         let Transfer { direction, buffers, flags, .. } = transfer;
+        if flags & libc::MSG_DONTWAIT != 0 {
+            return Ok(outcome_without_waiting(thread, transfer, descriptor));
+        }
         let mode = descriptor.flags();
         let other_end = if direction == Direction::In { OFlag::O_WRONLY } else { OFlag::O_RDONLY };
         if mode & OFlag::O_ACCMODE == other_end {
             return Ok(Outcome::Idle(Next::Execute));
         }
-        if flags & libc::MSG_DONTWAIT != 0 || mode.contains(OFlag::O_NONBLOCK) {
+        if mode.contains(OFlag::O_NONBLOCK) {
             return Ok(outcome_without_waiting(thread, transfer, descriptor));
         }
         let is_ready = descriptor.is_ready(direction.event());
@@ -94,7 +120,7 @@ impl Supervisor {
             direction == Direction::Out || flags & (libc::MSG_WAITALL | libc::MSG_PEEK) == libc::MSG_WAITALL;
         if is_whole && has_only_bytes(thread, transfer)? {
             let parts = buffers.parts(thread.tracee)?;
-            let total = parts.iter().fold(0usize, |total, (_, length)| total.saturating_add(*length));
+            let total = total_of(&parts);
             let is_small = direction == Direction::Out && total <= libc::PIPE_BUF;
             match descriptor.kind {
                 _ if total == 0 || is_small && is_ready => return Ok(Outcome::Done(Next::Execute)),
@@ -111,10 +137,24 @@ impl Supervisor {
                 _ => {}
             }
         }
+        if is_ready && self.peeks_at_too_little(thread, transfer, descriptor) {
+            return Ok(Outcome::Wait(Wait::Retry, self.now + PEEK_INTERVAL));
+        }
         if is_ready || matches!(buffers, Buffers::One { length: 0, .. }) {
             return Ok(Outcome::Done(Next::Execute));
         }
         self.await_ready(thread, direction, descriptor)
+    }
+
+    /// Returns whether a call peeks at a whole buffer of a TCP connection, and fewer bytes have arrived.
+    fn peeks_at_too_little(&self, thread: &Thread, transfer: Transfer, socket: &Descriptor) -> bool {
+        const BOTH: i32 = libc::MSG_WAITALL | libc::MSG_PEEK;
+        if transfer.flags & BOTH != BOTH || self.link_of(socket).is_none() || socket.is_ready(libc::POLLRDHUP)
+        {
+            return false;
+        }
+        let parts = transfer.buffers.parts(thread.tracee).unwrap_or_default();
+        unread(socket) < total_of(&parts).min(PART)
     }
 
     /// Handles a call with which the kernel copies from another descriptor to `fd`.

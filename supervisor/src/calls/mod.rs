@@ -115,6 +115,7 @@ impl Supervisor {
                 self.epoll_wait(thread, fd, events, most, thread.tracee.optional_word(mask)?)
             }
             Call::Transfer(transfer) => self.transfer(thread, transfer),
+            Call::ReadAt { fd, buffers, position } => self.read_at(thread, fd, buffers, position),
             Call::Copy { to, may_be_socket } => self.copy_to(thread, to, may_be_socket),
             Call::Close(fd) => self.close_descriptor(thread, fd),
             Call::CloseRange { flags, .. } if flags & libc::CLOSE_RANGE_CLOEXEC != 0 => {

@@ -6,8 +6,8 @@
 use super::outcome::is_error;
 use super::paths::canonical;
 use crate::Supervisor;
-use crate::state::Thread;
-use crate::steps::c_path;
+use crate::rescue::rename;
+use crate::state::{FileId, Thread};
 use crate::temporary::remove_entry;
 use crate::tracee::{Gone, field};
 use nix::errno::Errno;
@@ -27,15 +27,10 @@ fn finish(thread: &Thread, outcome: io::Result<()>) -> Result<i64, Gone> {
     Ok(result)
 }
 
-fn rename(from: &Path, to: &Path, flags: u32) -> io::Result<()> {
-    let from = c_path(from);
-    let to = c_path(to);
-    // SAFETY: the call only reads the two strings.
-    let result = unsafe {
-        libc::syscall(libc::SYS_renameat2, libc::AT_FDCWD, from.as_ptr(), libc::AT_FDCWD, to.as_ptr(), flags)
-    };
-    Errno::result(result)?;
-    Ok(())
+/// Fails as `rmdir` would for a directory that has entries.
+fn check_empty(path: &Path) -> io::Result<()> {
+    let has_entries = std::fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some());
+    if has_entries { Err(Errno::ENOTEMPTY.into()) } else { Ok(()) }
 }
 
 impl Supervisor {
@@ -48,11 +43,27 @@ impl Supervisor {
         self.temporary.real_path(thread.container, &canonical(path)?)
     }
 
-    /// Removes a mount point. That is allowed from another namespace, and ends the mount.
+    /// Removes the mount point at `path`, which showed the entry `real`. That is allowed from another namespace, and
+    /// ends the mount. What the program later creates under that name becomes real after the run.
     fn unmount(&mut self, thread: &Thread, path: &Path, real: &Path) -> io::Result<()> {
         remove_entry(path)?;
         self.temporary.forget_mount(thread.container, real);
+        if let Some(private) = self.temporary.replacement_for(thread.container, real) {
+            self.rescue.on_real_entry_removed(private);
+        }
         Ok(())
+    }
+
+    /// Removes a real entry for a program. If nothing could replace it after the run, it is only hidden.
+    fn remove_real(&self, thread: &Thread, real: &Path) -> io::Result<()> {
+        if self.temporary.replacement_for(thread.container, real).is_none() {
+            return check_empty(real);
+        }
+        match remove_entry(real) {
+            // Another instance has been faster.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            other => other,
+        }
     }
 
     pub(super) fn remove_across_mounts(
@@ -65,7 +76,7 @@ impl Supervisor {
             return Ok(error);
         }
         let Some(real) = self.mounted_entry(thread, path) else { return Ok(error) };
-        finish(thread, remove_entry(&real).and_then(|()| self.unmount(thread, path, &real)))
+        finish(thread, self.remove_real(thread, &real).and_then(|()| self.unmount(thread, path, &real)))
     }
 
     pub(super) fn rename_across_mounts(
@@ -81,18 +92,41 @@ impl Supervisor {
         let (Some(source), Some(target)) = (self.real_path(thread, from), self.real_path(thread, to)) else {
             return Ok(error);
         };
-        // No entry can be mounted again while the group runs. After EXDEV, most programs copy the file instead.
-        if self.mounted_entry(thread, from).is_some()
-            || self.mounted_entry(thread, to).is_some() && (flags != 0 || to.is_dir())
-        {
-            return finish(thread, Err(Errno::EXDEV.into()));
+        let is_source_mounted = self.temporary.is_mounted(thread.container, &source);
+        let is_target_mounted = self.temporary.is_mounted(thread.container, &target);
+        // A mount would keep showing the file that has moved away.
+        if flags & libc::RENAME_EXCHANGE != 0 && (is_source_mounted || is_target_mounted) {
+            return finish(thread, Err(Errno::EINVAL.into()));
         }
-        if self.mounted_entry(thread, to).is_some() {
-            // The mount shows an inode, so that one gets the new content.
-            let replaced = std::fs::copy(&source, &target).and_then(|_| std::fs::remove_file(&source));
-            return finish(thread, replaced);
+        let id_of = |path: &Path| path.symlink_metadata().ok().map(|file| FileId::of(&file));
+        if id_of(&source).is_some() && id_of(&source) == id_of(&target) {
+            // Linux leaves two names of one file as they are.
+            return finish(thread, rename(&source, &target, flags));
         }
-        finish(thread, rename(&source, &target, flags))
+        let mut outcome = match is_target_mounted {
+            true => self.replace_real(thread, &source, to, &target, flags),
+            false => rename(&source, &target, flags),
+        };
+        if outcome.is_ok() && is_source_mounted {
+            outcome = self.unmount(thread, from, &source);
+        }
+        finish(thread, outcome)
+    }
+
+    /// Renames `source` to the entry `real`, whose mount point is at `path`. No entry can be mounted while the group
+    /// runs, so the file then moves on to the private directory until the run is over.
+    fn replace_real(
+        &mut self,
+        thread: &Thread,
+        source: &Path,
+        path: &Path,
+        real: &Path,
+        flags: u32,
+    ) -> io::Result<()> {
+        let private = self.temporary.replacement_for(thread.container, real).ok_or(Errno::EXDEV)?;
+        rename(source, real, flags)?;
+        self.unmount(thread, path, real)?;
+        rename(real, &private, 0)
     }
 
     pub(super) fn link_across_mounts(

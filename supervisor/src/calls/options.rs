@@ -45,6 +45,15 @@ fn get(socket: &Fd, level: i32, name: i32, size: usize) -> Result<Vec<u8>, Errno
     Ok(value)
 }
 
+/// Gives an accepted socket the options of its listener that a Unix socket has, but does not inherit.
+pub fn inherit_options(listener: &Fd, accepted: &Fd) {
+    for name in [libc::SO_RCVTIMEO, libc::SO_SNDTIMEO, libc::SO_KEEPALIVE, libc::SO_REUSEADDR] {
+        if let Ok(value) = get(listener, libc::SOL_SOCKET, name, size_of::<libc::timeval>()) {
+            set(accepted, libc::SOL_SOCKET, name, &value).ok();
+        }
+    }
+}
+
 impl Socket {
     /// Gives a real socket the options that the program has set.
     pub fn apply_options(&self, real: &Fd) {
@@ -85,9 +94,11 @@ impl Supervisor {
             Some(model) => get(&model, level, name, result.size(thread.tracee)?).map_err(Failed::Call)?,
             None => socket.options.get(&(level, name)).cloned().unwrap_or_else(|| vec![0; size_of::<i32>()]),
         };
-        if let (libc::IPPROTO_TCP, libc::TCP_INFO, [state, ..]) = (level, name, &mut value[..]) {
+        if let (libc::IPPROTO_TCP, libc::TCP_INFO, [state, rest @ ..]) = (level, name, &mut value[..]) {
+            // Some of the other fields follow real time.
+            rest.fill(0);
             match socket.state {
-                State::Unconnected => {}
+                State::Unconnected | State::ShutDown => {}
                 State::Listening { .. } => *state = LISTENING,
                 State::Connected { .. } => *state = ESTABLISHED,
             }

@@ -84,6 +84,15 @@ impl Supervisor {
                 }
                 EXECUTED
             }
+            PathCall::SetAttributes(path) => {
+                let path = path.reachable(tracee)?;
+                if self.execute(thread)? == 0
+                    && let Ok(file) = path.metadata()
+                {
+                    self.file_times.on_changed(FileId::of(&file), self.reading(&Clock::Wall));
+                }
+                EXECUTED
+            }
             PathCall::WriteAt { fd } => {
                 if let Kind::File(file) = self.descriptor(thread, fd)?.kind {
                     self.file_times.on_modified(file, self.reading(&Clock::Wall));
@@ -107,7 +116,7 @@ impl Supervisor {
             && !is_unnamed
         {
             if existing.file_type().is_fifo() {
-                return self.open_fifo(thread, &path, flags);
+                return self.open_fifo(thread, &path, FileId::of(existing), flags);
             }
             if flags & libc::O_TRUNC != 0 && flags & libc::O_EXCL == 0 {
                 self.file_times.on_modified(FileId::of(existing), self.reading(&Clock::Wall));
@@ -155,6 +164,9 @@ impl Supervisor {
         if result == 0 {
             self.on_directory_modified(from);
             self.on_file_named(to);
+            if flags & libc::RENAME_EXCHANGE != 0 {
+                self.on_file_named(from);
+            }
             if self.leftovers.has_shared_directory()
                 && let (Some(from), Some(to)) = (canonical(from), canonical(to))
             {
@@ -171,6 +183,7 @@ impl Supervisor {
         }
         if result == 0
             && let Some(file) = self.on_file_named(to)
+            && self.file_times.is_of_run(file)
         {
             self.note_leftover(to, file);
         }
@@ -203,6 +216,7 @@ impl Supervisor {
         self.on_directory_modified(path);
         if let Ok(file) = path.symlink_metadata() {
             self.file_times.on_created(FileId::of(&file), self.reading(&Clock::Wall));
+            self.rescue.on_created(FileId::of(&file));
             self.note_leftover(path, FileId::of(&file));
         }
     }
@@ -210,8 +224,12 @@ impl Supervisor {
     /// Notes that an existing file has got this name. Returns the file.
     fn on_file_named(&mut self, path: &Path) -> Option<FileId> {
         self.on_directory_modified(path);
-        let file = FileId::of(&path.symlink_metadata().ok()?);
+        let metadata = path.symlink_metadata().ok()?;
+        let file = FileId::of(&metadata);
         self.file_times.on_changed(file, self.reading(&Clock::Wall));
+        if !self.file_times.is_of_run(file) && !metadata.is_symlink() {
+            self.rescue.on_moved(file);
+        }
         Some(file)
     }
 

@@ -6,7 +6,7 @@ use crate::clocks::Timeout;
 use crate::descriptors::{Descriptor, poll};
 use crate::raw::{Address, FdNumber, RawCall};
 use crate::state::{Next, Thread, Wait};
-use crate::tracee::Gone;
+use crate::tracee::{Gone, field};
 use crate::{NEVER, Supervisor};
 use nix::errno::Errno;
 use std::mem::offset_of;
@@ -47,10 +47,9 @@ fn decoded(entry: PollEntry) -> libc::pollfd {
 impl Supervisor {
     /// Returns the outcome of a call that has found `ready` descriptors, and otherwise begins `wait`.
     fn after_poll(&self, thread: &Thread, ready: usize, wait: Wait) -> Outcome {
-        if ready > 0 {
-            Outcome::Unchanged(Next::Return(ready as i64))
-        } else if thread.deadline() <= self.now {
-            Outcome::Idle(Next::Return(0))
+        // Only using a descriptor that is ready is progress.
+        if ready > 0 || thread.deadline() <= self.now {
+            Outcome::Idle(Next::Return(ready as i64))
         } else {
             Outcome::Wait(wait, thread.deadline())
         }
@@ -78,6 +77,11 @@ impl Supervisor {
         }
         let ready = poll(&mut polled, 0);
         let mut has_changed = false;
+        for (entry, (descriptor, _)) in polled.iter_mut().filter(|entry| entry.fd >= 0).zip(&all) {
+            if entry.revents & libc::POLLHUP != 0 && self.has_pending_error(descriptor) {
+                entry.revents |= libc::POLLERR | entry.events & libc::POLLIN;
+            }
+        }
         for (entry, polled) in entries.iter_mut().zip(&polled) {
             has_changed |= entry[REVENTS..] != polled.revents.to_ne_bytes();
             entry[REVENTS..].copy_from_slice(&polled.revents.to_ne_bytes());
@@ -98,7 +102,12 @@ impl Supervisor {
     ) -> Handled {
         let tracee = thread.tracee;
         let mask = tracee.optional_word(Address(tracee.optional_word(mask_and_size)?.unwrap_or(0)))?;
-        let count = usize::try_from(count).map_err(|_| Errno::EINVAL)?.min(MOST_DESCRIPTORS);
+        let mut count = usize::try_from(count).map_err(|_| Errno::EINVAL)?;
+        // Some programs pass their limit of open files. Linux reads the sets only up to the size of its table.
+        if count > libc::FD_SETSIZE {
+            let table_size = field(&tracee.procfs("status"), "FDSize").and_then(|size| size.parse().ok());
+            count = count.min(table_size.unwrap_or(libc::FD_SETSIZE));
+        }
         let length = count.div_ceil(64) * 8;
         // Each member has the index of its set, its number, and its descriptor.
         let mut members: Vec<(usize, usize, Rc<Descriptor>)> = Vec::new();

@@ -1,10 +1,11 @@
-//! The files of procfs that show the machine's load or its randomness. The others are real.
+//! The files of procfs that show the machine's load, its randomness or its mounts. The others are real.
 
-use super::call::{Buffers, Transfer};
+use super::call::Buffers;
 use super::outcome::{Failed, Handled, Outcome};
 use super::system::MEMORY;
 use crate::Supervisor;
 use crate::clocks::{Clock, NANOS_PER_SECOND};
+use crate::raw::FdNumber;
 use crate::state::{Next, Thread};
 use nix::unistd::{Whence, lseek};
 
@@ -44,20 +45,42 @@ impl Supervisor {
                 let entropy = &mut self.process_of(thread).entropy;
                 uuid(entropy.word(), entropy.word())
             }
+            // A container's own list has the entries of the temporary directories, which change at any time.
+            _ if self.spawner.has_namespaces
+                && (path.ends_with("/mountinfo") || path.ends_with("/mounts")) =>
+            {
+                std::fs::read_to_string(format!("/proc/self/{}", path.rsplit('/').next()?)).ok()?
+            }
             _ => return None,
         })
     }
 
-    pub(super) fn read_procfs(&mut self, thread: &Thread, path: &str, transfer: Transfer) -> Handled {
-        let Buffers::One { address, length } = transfer.buffers else { return Err(Failed::LeftToKernel) };
+    /// Reads at `position`, or else at the file's own.
+    pub(super) fn read_procfs(
+        &mut self,
+        thread: &Thread,
+        path: &str,
+        fd: FdNumber,
+        buffers: Buffers,
+        position: Option<u64>,
+    ) -> Handled {
         let text = self.virtual_content(thread, path).ok_or(Failed::LeftToKernel)?;
         // The real file keeps the position, which the program may have changed.
-        let file = self.copied_descriptor(thread, transfer.fd)?;
-        let position = lseek(file.fd(), 0, Whence::SeekCur)?;
-        let rest = text.as_bytes().get(position as usize..).unwrap_or_default();
-        let part = &rest[..rest.len().min(length)];
-        thread.tracee.write(address, part)?;
-        lseek(file.fd(), part.len() as i64, Whence::SeekCur)?;
-        Ok(Outcome::Free(Next::Return(part.len() as i64)))
+        let file = self.copied_descriptor(thread, fd)?;
+        let start = match position {
+            Some(position) => position as usize,
+            None => lseek(file.fd(), 0, Whence::SeekCur)? as usize,
+        };
+        let rest = text.as_bytes().get(start..).unwrap_or_default();
+        let mut read = 0;
+        for (address, length) in buffers.parts(thread.tracee)? {
+            let part = &rest[read..][..length.min(rest.len() - read)];
+            thread.tracee.write(address, part)?;
+            read += part.len();
+        }
+        if position.is_none() {
+            lseek(file.fd(), read as i64, Whence::SeekCur)?;
+        }
+        Ok(Outcome::Free(Next::Return(read as i64)))
     }
 }

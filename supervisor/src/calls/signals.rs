@@ -4,15 +4,13 @@ use super::call::{Buffers, SignalCall};
 use super::outcome::{Failed, Handled, Outcome, is_error};
 use crate::descriptors::Kind;
 use crate::raw::{Address, FdNumber, raw_call};
+use crate::signals::SET_SIZE;
 use crate::state::{Next, ProcessId, Thread, Wait};
 use crate::tracee::{Gone, SignalInfo};
 use crate::{NEVER, Supervisor};
 use nix::errno::Errno;
 use std::cell::Cell;
 use std::mem::offset_of;
-
-/// The size of the kernel's set of signals.
-const SET_SIZE: usize = 8;
 
 /// The size of `struct signalfd_siginfo` and of `siginfo_t`.
 const INFO_SIZE: usize = size_of::<SignalInfo>();
@@ -29,6 +27,13 @@ impl Supervisor {
                 self.wait_for_signal(thread, set, info, set_size)
             }
             SignalCall::Signalfd { fd, set, flags } => self.signalfd(thread, fd, set, flags),
+            SignalCall::SetCounterAction { new } => {
+                if let Ok(action @ [handler, ..]) = thread.tracee.words::<4>(new) {
+                    let has_handler = ![libc::SIG_DFL, libc::SIG_IGN].contains(&(handler as usize));
+                    self.process_of(thread).counter_action = has_handler.then_some(action);
+                }
+                Err(Failed::LeftToKernel)
+            }
             SignalCall::AskForIoSignals => {
                 self.groups.get_mut(&thread.group).expect("a thread has its group").has_signal_driven_io =
                     true;

@@ -40,6 +40,7 @@ impl Supervisor {
         let tracee = thread.tracee;
         let uptime = self.reading(&Clock::Monotonic);
         let cpu_of_process = thread.cpu_of_process.get() * 1000;
+        let cpu_of_children = self.process_of(thread).cpu_of_children * 1000;
         // A program may repeat the calls that take time until the time that they report has advanced.
         Ok(match call {
             MachineCall::Random { buffer, length } => return self.fill_randomly(thread, &[(buffer, length)]),
@@ -68,7 +69,7 @@ impl Supervisor {
                 let in_user_mode = match who {
                     libc::RUSAGE_SELF => cpu_of_process,
                     libc::RUSAGE_THREAD => thread.cpu.get() * 1000,
-                    libc::RUSAGE_CHILDREN => 0,
+                    libc::RUSAGE_CHILDREN => cpu_of_children,
                     _ => return Err(Failed::Call(Errno::EINVAL)),
                 };
                 let mut words = [0; size_of::<libc::rusage>() / 8];
@@ -77,7 +78,7 @@ impl Supervisor {
                 Outcome::Idle(Next::Return(0))
             }
             MachineCall::Times(result) => {
-                tracee.put_words(result, [cpu_of_process / TICK, 0, 0, 0])?;
+                tracee.put_words(result, [cpu_of_process / TICK, 0, cpu_of_children / TICK, 0])?;
                 Outcome::Idle(Next::Return((uptime / TICK) as i64))
             }
         })

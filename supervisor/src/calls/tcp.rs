@@ -1,12 +1,14 @@
 //! Makes the Unix sockets of the run's network behave as TCP sockets on loopback.
 
 use super::addresses::{loopback, unspecified};
-use super::call::{Buffers, Direction, SizedResult, SocketCall, Transfer};
+use super::call::{Buffers, Direction, MessageHeader, SizedResult, SocketCall, Transfer};
+use super::options::inherit_options;
 use super::outcome::{Failed, Handled, Outcome, error};
 use crate::descriptors::{Descriptor, Kind};
 use crate::network::{Binding, Link, Route, Socket, State, is_of_this_machine};
 use crate::raw::{FdNumber, raw_call};
 use crate::state::{Next, Thread};
+use crate::tracee::Gone;
 use crate::{Event, Supervisor, Time};
 use nix::errno::Errno;
 use nix::sys::socket::{self, Backlog, UnixAddr, getsockopt, sockopt};
@@ -45,6 +47,26 @@ impl Supervisor {
         self.network.sockets.get(inode)?.link()
     }
 
+    /// Returns the connection of a socket, unless both sides have ended it or one has reset it.
+    fn open_link(&mut self, inode: u64) -> Result<Link, Errno> {
+        let link = self.network.socket(inode).link();
+        link.filter(|link| self.network.connections.has(link.connection)).ok_or(Errno::ENOTCONN)
+    }
+
+    /// Returns whether a descriptor is a TCP socket with an error that the kernel does not know.
+    pub(super) fn has_pending_error(&self, descriptor: &Descriptor) -> bool {
+        let Kind::Socket { inode, .. } = &descriptor.kind else { return false };
+        self.network.sockets.get(inode).is_some_and(|socket| socket.error.is_some())
+    }
+
+    /// Returns a copy of a TCP socket. Fetching it takes a free descriptor in the program for a moment.
+    fn copied_socket(&mut self, thread: &Thread, fd: FdNumber) -> Result<Rc<Descriptor>, Failed> {
+        match self.copied_descriptor(thread, fd) {
+            Err(Failed::LeftToKernel) => Err(Failed::Call(Errno::EMFILE)),
+            other => other,
+        }
+    }
+
     pub(super) fn use_tcp(
         &mut self,
         thread: &mut Thread,
@@ -62,14 +84,15 @@ impl Supervisor {
             SocketCall::Listen => self.listen_on(thread, fd, inode),
             SocketCall::Connect(address) => self.connect(thread, fd, inode, address.internet(tracee)?),
             SocketCall::Accept { peer, flags } => self.accept(thread, fd, inode, peer, flags),
-            SocketCall::Shutdown => self.shut_down(thread, inode),
+            SocketCall::Shutdown { how } => self.shut_down(thread, inode, how),
             SocketCall::OwnName(result) => {
                 let local = socket.link().map(|link| link.local).or(socket.local);
                 result.write_address(tracee, local.unwrap_or(unspecified(socket.is_v6)), socket.is_v6)?;
                 Ok(Outcome::Free(Next::Return(0)))
             }
             SocketCall::PeerName(result) => {
-                result.write_address(tracee, socket.link().ok_or(Errno::ENOTCONN)?.peer, socket.is_v6)?;
+                let is_v6 = socket.is_v6;
+                result.write_address(tracee, self.open_link(inode)?.peer, is_v6)?;
                 Ok(Outcome::Free(Next::Return(0)))
             }
             SocketCall::GetOption { level, name, value } => {
@@ -88,7 +111,7 @@ impl Supervisor {
         inode: u64,
         mut address: SocketAddr,
     ) -> Result<(), Failed> {
-        let descriptor = self.copied_descriptor(thread, fd)?;
+        let descriptor = self.copied_socket(thread, fd)?;
         let socket = self.network.socket(inode);
         if socket.local.is_some() || socket.link().is_some() {
             return Err(Failed::Call(Errno::EINVAL));
@@ -111,6 +134,7 @@ impl Supervisor {
             reuses_address: getsockopt(descriptor.fd(), sockopt::ReuseAddr)?,
             shares_port,
             is_listening: false,
+            connections: 0,
             inode,
             name: UnixAddr::new_abstract(self.network.name(inode).as_bytes())?,
         };
@@ -120,12 +144,12 @@ impl Supervisor {
     }
 
     fn listen_on(&mut self, thread: &Thread, fd: FdNumber, inode: u64) -> Handled {
-        let descriptor = self.copied_descriptor(thread, fd)?;
+        let descriptor = self.copied_socket(thread, fd)?;
         let socket = self.network.socket(inode);
         match socket.state {
             State::Unconnected => {}
             State::Listening { .. } => return DONE,
-            State::Connected { .. } => return Err(Failed::Call(Errno::EINVAL)),
+            State::Connected { .. } | State::ShutDown => return Err(Failed::Call(Errno::EINVAL)),
         }
         if socket.local.is_none() {
             let any = unspecified(socket.is_v6);
@@ -141,7 +165,7 @@ impl Supervisor {
     }
 
     fn connect(&mut self, thread: &Thread, fd: FdNumber, inode: u64, mut peer: SocketAddr) -> Handled {
-        let descriptor = self.copied_descriptor(thread, fd)?;
+        let descriptor = self.copied_socket(thread, fd)?;
         let socket = self.network.socket(inode);
         // The call that follows one in progress reports how that has ended.
         if let Some(errno) = socket.error.take() {
@@ -153,7 +177,9 @@ impl Supervisor {
                 *is_in_progress = false;
                 return DONE;
             }
-            State::Connected { .. } | State::Listening { .. } => return Err(Failed::Call(Errno::EISCONN)),
+            State::Connected { .. } | State::Listening { .. } | State::ShutDown => {
+                return Err(Failed::Call(Errno::EISCONN));
+            }
         }
         if peer.ip().is_unspecified() {
             peer.set_ip(loopback(peer.is_ipv6()));
@@ -169,6 +195,7 @@ impl Supervisor {
         let is_in_progress = !descriptor.is_blocking();
         self.network.socket(inode).state = State::Connected { link, is_in_progress };
         self.apply_linger(inode);
+        report_change(&descriptor);
         if is_in_progress { Ok(Outcome::Done(error(Errno::EINPROGRESS))) } else { DONE }
     }
 
@@ -179,6 +206,7 @@ impl Supervisor {
         }
         // A Unix socket without a connection is ready for writing, and reports a hang-up.
         self.network.socket(inode).error = Some(Errno::ECONNREFUSED);
+        report_change(descriptor);
         Outcome::Idle(error(Errno::EINPROGRESS))
     }
 
@@ -232,7 +260,10 @@ impl Supervisor {
         peer: SizedResult,
         flags: i32,
     ) -> Handled {
-        let descriptor = self.copied_descriptor(thread, fd)?;
+        let descriptor = self.copied_socket(thread, fd)?;
+        if !matches!(self.network.socket(listener).state, State::Listening { .. }) {
+            return Err(Failed::Call(Errno::EINVAL));
+        }
         if !descriptor.is_ready(libc::POLLIN) {
             return self.await_connection(thread, &descriptor);
         }
@@ -253,11 +284,15 @@ impl Supervisor {
             peer.write_address(thread.tracee, link.peer, *is_v6).ok();
         }
         let state = State::Connected { link, is_in_progress: false };
-        let socket = Socket { is_v6: *is_v6, state, options: options.clone(), ..Socket::default() };
+        let mut socket = Socket { is_v6: *is_v6, state, options: options.clone(), ..Socket::default() };
+        if !self.network.connections.has(link.connection) {
+            socket.error = Some(Errno::ECONNRESET);
+        }
         self.network.sockets.insert(inode, socket);
         self.apply_linger(inode);
-        if let Some(descriptor) = self.add_descriptor_after_call(thread, new, kind)? {
-            self.network.connections.set_socket(link.connection, &descriptor);
+        if let Some(accepted) = self.add_descriptor_after_call(thread, new, kind)? {
+            inherit_options(descriptor.fd(), accepted.fd());
+            self.network.connections.set_socket(link.connection, &accepted);
         }
         Ok(Outcome::Done(Next::Continue))
     }
@@ -271,16 +306,17 @@ impl Supervisor {
         Ok(Outcome::Idle(error(Errno::EAGAIN)))
     }
 
-    fn shut_down(&mut self, thread: &Thread, inode: u64) -> Handled {
-        let socket = self.network.socket(inode);
-        if let State::Unconnected = socket.state {
-            return Err(Failed::Call(Errno::ENOTCONN));
+    fn shut_down(&mut self, thread: &Thread, inode: u64, how: i32) -> Handled {
+        if let State::Listening { .. } = self.network.socket(inode).state {
+            // The call wakes the threads that wait for the socket.
+            if self.execute(thread)? == 0 && how != libc::SHUT_WR {
+                self.network.socket(inode).state = State::ShutDown;
+            }
+            return Ok(Outcome::Free(Next::Continue));
         }
-        let link = socket.link();
+        let link = self.open_link(inode)?;
         self.execute(thread)?;
-        if let Some(link) = link {
-            self.network.connections.pass_on(link.connection, self.now);
-        }
+        self.network.connections.pass_on(link.connection, self.now);
         Ok(Outcome::Free(Next::Continue))
     }
 
@@ -310,15 +346,8 @@ impl Supervisor {
         let sender = sender_of(thread, transfer);
         let mut outcome = self.transfer_when_ready(thread, transfer, descriptor)?;
         let is_passed_on = is_write && !self.network.connections.leads_to_owner(connection);
-        if outcome.is_ready() && (is_passed_on || sender.is_some() || transfer.to.is_some()) {
-            // TCP ignores the address of `sendto`, and a Unix socket refuses it.
-            let result = match (transfer.to, transfer.buffers) {
-                (Some(_), Buffers::One { address, length }) => {
-                    let flags = transfer.flags | libc::MSG_DONTWAIT;
-                    self.execute_as(thread, raw_call!(SYS_sendto, transfer.fd, address, length, flags))?
-                }
-                _ => self.execute_without_waiting(thread, descriptor)?,
-            };
+        if outcome.is_ready() && (is_passed_on || sender.is_some() || has_destination(thread, transfer)) {
+            let result = self.execute_without_destination(thread, transfer, descriptor)?;
             outcome = Outcome::of_executed(result);
         }
         // TCP reports no sender.
@@ -332,6 +361,46 @@ impl Supervisor {
         }
         Ok(outcome)
     }
+
+    /// Executes a transfer without waiting. TCP ignores an address to send to, and a Unix socket refuses it.
+    fn execute_without_destination(
+        &mut self,
+        thread: &Thread,
+        transfer: Transfer,
+        socket: &Descriptor,
+    ) -> Result<i64, Gone> {
+        let flags = transfer.flags | libc::MSG_DONTWAIT;
+        match transfer.buffers {
+            _ if !has_destination(thread, transfer) => self.execute_without_waiting(thread, socket),
+            Buffers::One { address, length } => {
+                self.execute_as(thread, raw_call!(SYS_sendto, transfer.fd, address, length, flags))
+            }
+            Buffers::Message(header) => {
+                // The first two fields are the address and its length.
+                let mut copy: [u64; size_of::<libc::msghdr>() / 8] =
+                    thread.tracee.words(header).unwrap_or_default();
+                copy[..2].fill(0);
+                thread.tracee.put_words(thread.scratch(), copy).ok();
+                self.execute_as(thread, raw_call!(SYS_sendmsg, transfer.fd, thread.scratch(), flags))
+            }
+            Buffers::Vector { .. } | Buffers::Messages { .. } => unreachable!("these have no destination"),
+        }
+    }
+}
+
+fn has_destination(thread: &Thread, transfer: Transfer) -> bool {
+    let (Direction::Out, Buffers::Message(header)) = (transfer.direction, transfer.buffers) else {
+        return transfer.to.is_some();
+    };
+    MessageHeader::read(thread.tracee, header).is_ok_and(|header| !header.name.address.is_null())
+}
+
+/// Lets an epoll instance that reports only changes report a socket again, as at the end of a TCP handshake.
+fn report_change(socket: &Descriptor) {
+    // Setting the size of the buffer wakes the writers. The kernel doubles the size that it is given.
+    if let Ok(size) = getsockopt(socket.fd(), sockopt::SndBuf) {
+        socket::setsockopt(socket.fd(), sockopt::SndBuf, &(size / 2)).ok();
+    }
 }
 
 /// Returns where a call that receives writes the address of the sender, if it does.
@@ -339,7 +408,7 @@ pub fn sender_of(thread: &Thread, transfer: Transfer) -> Option<SizedResult> {
     let (Direction::In, Buffers::Message(header)) = (transfer.direction, transfer.buffers) else {
         return transfer.from;
     };
-    let buffer = super::call::MessageHeader::read(thread.tracee, header).ok()?.name.address;
+    let buffer = MessageHeader::read(thread.tracee, header).ok()?.name.address;
     (!buffer.is_null())
         .then_some(SizedResult { buffer, length: header + offset_of!(libc::msghdr, msg_namelen) })
 }

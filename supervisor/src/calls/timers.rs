@@ -99,6 +99,11 @@ impl Supervisor {
         }
         if let Some((every, value)) = new {
             self.arm(position, value, every, flags & libc::TIMER_ABSTIME != 0);
+            if let Action::Count(descriptor) = &self.timers.all[position].action {
+                descriptor.upgrade().expect("the program has the timerfd").set_counter(0);
+            }
+            // A time in the past takes effect before the call returns.
+            self.fire_timers();
         }
         SUCCESS
     }
@@ -176,10 +181,6 @@ impl Supervisor {
         let new = Timer::new(clock.clone(), Action::Count(own.clone()));
         let position =
             self.find_or_add(new, |action| matches!(action, Action::Count(other) if other.ptr_eq(&own)));
-        let outcome = self.exchange(thread, position, settings, Unit::Timespec, flags)?;
-        if !settings.new.is_null() {
-            descriptor.set_counter(0);
-        }
-        Ok(outcome)
+        self.exchange(thread, position, settings, Unit::Timespec, flags)
     }
 }

@@ -7,7 +7,7 @@
 use crate::descriptors::{Descriptor, Fd, poll};
 use crate::{Event, NEVER, Time};
 use nix::errno::Errno;
-use nix::sys::socket::{MsgFlags, Shutdown, recv, send, shutdown};
+use nix::sys::socket::{MsgFlags, Shutdown, getsockopt, recv, send, shutdown, sockopt};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
@@ -327,7 +327,10 @@ impl Connections {
         if is_refused {
             self.ends.remove(&id);
         } else if !end.is_input_open && end.has_hung_up() {
-            self.send_to_peer(id, if end.resets_on_close { Segment::Reset } else { Segment::Closed }, now);
+            // This error says that the program has closed its socket with bytes that it has not read.
+            let resets =
+                end.resets_on_close || getsockopt(&end.fd, sockopt::SocketError) == Ok(libc::ECONNRESET);
+            self.send_to_peer(id, if resets { Segment::Reset } else { Segment::Closed }, now);
             self.ends.remove(&id);
         }
     }

@@ -46,6 +46,8 @@ pub enum State {
         /// The connections that the socket has not accepted yet, the oldest first.
         backlog: VecDeque<Link>,
     },
+    /// It has listened, and no longer does.
+    ShutDown,
     Connected {
         link: Link,
         /// Whether `connect` has returned EINPROGRESS, and has not been called again since.

@@ -27,6 +27,8 @@ pub struct Binding {
     /// Whether it has SO_REUSEPORT.
     pub shares_port: bool,
     pub is_listening: bool,
+    /// The number of connections that it has got.
+    pub connections: u64,
     pub inode: u64,
     /// The name to which its Unix socket is bound.
     pub name: UnixAddr,
@@ -131,20 +133,21 @@ impl Ports {
     /// Connects to the socket that a program in the container `from` reaches at an address of this machine.
     pub fn connect(&mut self, from: ContainerId, address: SocketAddr) -> Result<Route, Errno> {
         let Some(port) = self.all.get_mut(&address.port()) else { return Ok(Route::Refused) };
-        let mut candidates: Vec<&Binding> =
-            port.bindings.iter().filter(|one| one.covers(address.ip())).collect();
+        let mut candidates: Vec<&mut Binding> =
+            port.bindings.iter_mut().filter(|one| one.covers(address.ip())).collect();
         if candidates.iter().any(|binding| binding.container == from) {
             candidates.retain(|binding| binding.container == from);
         }
-        // As in Linux, a socket for exactly this address is preferred.
+        // As in Linux, a socket for exactly this address is preferred. Those that share a port take turns.
         candidates.sort_by_key(|binding| {
             let has_had_its_turn = Some(binding.container) <= port.last_reached;
-            (has_had_its_turn, binding.container, binding.address.ip().is_unspecified())
+            (has_had_its_turn, binding.container, binding.address.ip().is_unspecified(), binding.connections)
         });
         let end = unix_socket()?;
         for binding in candidates {
             // This fails if the socket is closed, does not listen, or has a full backlog.
             if socket::connect(end.raw(), &binding.name).is_ok() {
+                binding.connections += 1;
                 if binding.container != from {
                     port.last_reached = Some(binding.container);
                 }

@@ -37,7 +37,7 @@ impl Line {
     pub fn for_log(&self) -> String {
         let Line { at, container, thread, name, .. } = self;
         let line =
-            format!("{} container {} thread {thread} ({name}): {}", seconds(*at), container.0, self.text());
+            format!("{} instance {} thread {thread} ({name}): {}", seconds(*at), container.0, self.text());
         printable(&line).into_owned()
     }
 

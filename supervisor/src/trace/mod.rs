@@ -22,7 +22,6 @@ const TARGET: &str = "trial::supervisor";
 
 /// The calls that the supervisor leaves to the kernel, but whose results may explain why two runs differ.
 pub const OBSERVED_CALLS: &[i64] = &[
-    libc::SYS_pread64,
     libc::SYS_getdents64,
     libc::SYS_faccessat,
     libc::SYS_faccessat2,
@@ -122,7 +121,11 @@ impl Supervisor {
         let traced = self.trace.as_mut().and_then(|trace| trace.threads.get_mut(&thread.number));
         let Some(subject) = traced.and_then(|traced| traced.current.take()) else { return };
         let Some(result) = result else {
-            self.write_line(thread, format!("{} does not return", subject.text), String::new());
+            self.write_line(
+                thread,
+                format!("{} ends the thread or replaces its program", subject.text),
+                String::new(),
+            );
             // The next call is that of another program.
             self.trace.as_mut().expect("there is a trace").threads.remove(&thread.number);
             return;

@@ -38,6 +38,10 @@ impl Supervisor {
                 self.add_descriptor(&mut subject, thread, transfer.fd, transfer.direction);
                 subject.buffers = Some(transfer.buffers);
             }
+            (Some(Call::ReadAt { fd, buffers, .. }), _) => {
+                self.add_descriptor(&mut subject, thread, fd, Direction::In);
+                subject.buffers = Some(buffers);
+            }
             (Some(Call::Path(PathCall::WriteAt { fd })), _) => {
                 self.add_descriptor(&mut subject, thread, fd, Direction::Out);
             }
@@ -57,10 +61,6 @@ impl Supervisor {
             // The result is a process id, which is real without a namespace.
             (Some(Call::WaitForChild(_)), _) => subject.content = Content::Varies,
             (Some(_), _) => {}
-            (None, libc::SYS_pread64) => {
-                self.add_descriptor(&mut subject, thread, arguments.take(), Direction::In);
-                subject.buffers = Some(Buffers::One { address: arguments.take(), length: arguments.take() });
-            }
             (None, libc::SYS_getdents64) => {
                 self.add_descriptor(&mut subject, thread, arguments.take(), Direction::In)
             }

@@ -95,6 +95,35 @@ fn existing_folders_and_files_stay_real() {
 }
 
 #[test]
+fn what_a_program_moves_among_its_temporary_files_or_puts_in_the_place_of_the_users_is_kept() {
+    let path = |name: &str| Path::new("/tmp").join(unique(name));
+    fs::create_dir(path("rotated")).unwrap();
+    for name in ["rotated/stashed", "rotated/log", "recreated", "linked"] {
+        fs::write(path(name), name).unwrap();
+    }
+    fs::hard_link(path("linked"), path("rotated/snapshot")).unwrap();
+    let code = format!(
+        "
+        at = lambda name: {:?} + name
+        os.mkdir(at('stash')); os.rename(at('rotated/stashed'), at('stash/file')); os.rename(at('rotated'), at('old'))
+        os.unlink(at('recreated')); open(at('recreated'), 'w').write('new')
+        os.rename(at('old/snapshot'), at('linked')); open(at('new'), 'w').write('new'); os.rename(at('new'), at('linked'))",
+        path("")
+    );
+    once(CONFIG, &python(&code));
+    let kept = ["stash/file", "old/log", "old/snapshot", "recreated", "linked"];
+    let contents = kept.map(|name| fs::read_to_string(path(name)).unwrap_or_default());
+    for name in ["stash", "old", "rotated", "recreated", "linked"] {
+        fs::remove_dir_all(path(name)).or_else(|_| fs::remove_file(path(name))).ok();
+    }
+    // Without namespaces, the two new files are temporary ones that the run has created.
+    assert_eq!(contents[..3], ["rotated/stashed", "rotated/log", "linked"]);
+    if Run::start(CONFIG, &shell(":")).has_namespaces() {
+        assert_eq!(contents[3..], ["new", "new"]);
+    }
+}
+
+#[test]
 fn the_directory_of_the_run_has_its_alias() {
     let mut run = Run::start(CONFIG, &shell(":"));
     let Some(alias) = run.supervisor.alias_of_directory().map(Path::to_owned) else {

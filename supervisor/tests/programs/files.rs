@@ -84,6 +84,16 @@ fn opening_a_fifo_waits_for_its_other_end() {
 }
 
 #[test]
+fn a_writer_that_waits_for_a_fifo_counts_as_soon_as_a_reader_opens_it() {
+    let code = "
+        name, opened = os.environ['FOLDER'] + '/pipe', []; os.mkfifo(name)
+        thread(lambda: opened.append(os.open(name, os.O_WRONLY))); sleep(0.2)
+        reader = os.open(name, os.O_NONBLOCK); print(code_of(os.read, reader, 1)); os.close(reader)
+        sleep(0.2); print(len(opened))";
+    check(code, "EAGAIN; 1");
+}
+
+#[test]
 fn a_pipe_takes_its_whole_capacity_and_only_at_its_end_for_writing() {
     let code = "
         import fcntl; reader, writer = os.pipe(); size = fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)

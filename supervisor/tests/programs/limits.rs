@@ -76,6 +76,17 @@ fn a_thread_that_polls_without_waiting_and_wakes_another_is_slowed_down() {
 }
 
 #[test]
+fn a_thread_that_polls_a_file_or_a_socket_lets_the_clock_advance() {
+    let code = "
+        client, server = pair()
+        for poll in lambda: os.stat('/'), lambda: code_of(client.recv, 1, socket.MSG_DONTWAIT), lambda: select.select([], [client], []):
+            done = []; thread(lambda: (sleep(2), done.append(1)))
+            while not done: poll()
+        print(round(time.monotonic() - began))";
+    assert_eq!(once(CONFIG, &python(code)).0, "6");
+}
+
+#[test]
 fn a_thread_that_polls_through_an_eventfd_or_watches_the_clock_needs_few_turns_for_five_minutes() {
     let code = "
         counter, (client, server), turns = os.eventfd(0, os.EFD_NONBLOCK), pair(), 0

@@ -120,7 +120,12 @@ impl Run {
     fn traced(config: Config, words: &[String], trace: Option<std::fs::File>) -> Run {
         let folder = tempfile::tempdir().unwrap();
         let directory = tempfile::tempdir().unwrap();
-        let files = Files { directory: directory.path().to_owned(), alias: "supervised-run".into(), trace };
+        let files = Files {
+            directory: directory.path().to_owned(),
+            alias: "supervised-run".into(),
+            hidden_prefix: "trial-output-".into(),
+            trace,
+        };
         let mut supervisor = Supervisor::new(config, files).unwrap();
         let group = supervisor.spawn(command(words, 1, folder.path())).unwrap();
         Run { supervisor, group, output: String::new(), folder, directory }
@@ -163,7 +168,10 @@ impl Run {
     fn caveats(&self) -> Vec<Caveat> {
         use Caveat::*;
         let matters = |caveat: &&Caveat| {
-            !matches!(caveat, RandomAddresses | RealProcessIds | RealUdp | SharedDirectory(_) | SharedIpc)
+            !matches!(
+                caveat,
+                RandomAddresses | RealProcessIds | RealUdp | SharedDirectory(_) | SharedIpc | Private(_)
+            )
         };
         self.supervisor.caveats().filter(matters).cloned().collect()
     }

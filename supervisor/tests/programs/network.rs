@@ -12,8 +12,8 @@ fn two_processes_talk_over_tcp() {
                 request = peer.recv(100, socket.MSG_WAITALL); sleep(3); peer.send(request + address[0].encode())
             fork(serve); sleep(1)
             client = socket.socket(family); client.connect(listener.getsockname())
-            client.send(b'from '); client.shutdown(socket.SHUT_WR)
-            say(client.recv(100), client.recv(100), client.getpeername()[1])";
+            client.send(b'from '); client.shutdown(socket.SHUT_WR); port = client.getpeername()[1]
+            say(client.recv(100), client.recv(100), port)";
     check(code, "4.0 b'from 127.0.0.1' b'' 40001; 8.0 b'from ::1' b'' 40003");
 }
 

@@ -125,3 +125,12 @@ fn sigio_ends_a_sleep() {
         fork(lambda: (sleep(4), os.write(writer, b'a'), sleep(99))); sleep(50)";
     check(code, "4.0 ready");
 }
+
+#[test]
+fn a_thread_that_keeps_signalling_itself_lets_others_run() {
+    let code = "
+        signal.signal(signal.SIGUSR1, signal.SIG_IGN); signal.signal(signal.SIGUSR2, lambda *_: None)
+        thread(lambda: [signal.raise_signal(signal.SIGUSR2) for _ in iter(int, 1)])
+        sleep(0.001); print('done', flush=True); os._exit(0)";
+    check(code, "done");
+}

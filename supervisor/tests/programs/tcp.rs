@@ -118,3 +118,44 @@ fn the_first_write_after_the_owners_close_succeeds() {
     assert_eq!(run.next(LIMIT), Some(Event::Exited(run.group, Exit::Code(0))));
     assert_eq!(run.lines(), "2.0 1 EPIPE");
 }
+
+#[test]
+fn an_epoll_that_reports_only_changes_reports_the_end_of_a_connect() {
+    let code = "
+        listener, deaf = listening(), socket.socket(); deaf.bind(('127.0.0.1', 0))
+        for target in listener, deaf:
+            client, epoll, poll = socket.socket(), select.epoll(), select.poll(); client.setblocking(False)
+            epoll.register(client, select.EPOLLOUT | select.EPOLLET); poll.register(client); epoll.poll(0)
+            client.connect_ex(target.getsockname()); print(len(epoll.poll(5)), bool(poll.poll(0)[0][1] & select.POLLERR))";
+    check_as_linux(code, "1 False; 1 True");
+}
+
+#[test]
+fn a_listener_passes_on_its_timeout_and_can_be_shut_down() {
+    let code = "
+        listener = listening(); timeout = (1).to_bytes(16, 'little')
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, timeout); client = connected(listener.getsockname()[1])
+        print(accept(listener)[0].getsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, 16) == timeout)
+        listener.setblocking(False); listener.shutdown(socket.SHUT_RDWR); print(code_of(listener._accept))";
+    check_as_linux(code, "True; EINVAL");
+}
+
+#[test]
+fn a_reset_is_seen_after_a_half_close_and_before_accept() {
+    let code = "
+        client, server = pair(); server.send(b'a'); client.shutdown(socket.SHUT_WR); client.close()
+        print(code_of(server.send, b'a'), code_of(server.getpeername))
+        listener = listening(); client = connected(listener.getsockname()[1])
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, (1).to_bytes(8, 'little')); client.close()
+        print(code_of(accept(listener)[0].recv, 1))";
+    check(code, "ECONNRESET ENOTCONN; ECONNRESET");
+}
+
+#[test]
+fn a_message_has_no_address_and_a_peek_can_wait_for_all() {
+    let code = "
+        client, server = pair(); client.sendmsg([b'a'], [], 0, client.getpeername())
+        thread(lambda: (sleep(0.1), server.send(b'b'), sleep(0.1), client.send(b'c')))
+        print(server.recv(2, socket.MSG_PEEK | socket.MSG_WAITALL), client.recvmsg(1, 0, socket.MSG_DONTWAIT))";
+    check_as_linux(code, "b'ac' (b'b', [], 0, None)");
+}

@@ -82,3 +82,16 @@ fn a_signal_does_not_end_the_wait_for_a_mutex_with_priority_inheritance() {
         sleep(1); say(libc.pthread_mutex_lock(mutex))";
     check(code, "9.0 0");
 }
+
+#[test]
+fn the_end_of_a_thread_wakes_those_that_wait_for_the_word_which_it_clears() {
+    let code = format!(
+        "
+        load_libc(); word = (ctypes.c_int * 1)(1)
+        thread(lambda: (libc.syscall({}, word), sleep(4)))
+        say(libc.syscall({}, word, 0, 1, None), word[0])",
+        libc::SYS_set_tid_address,
+        libc::SYS_futex
+    );
+    check(&code, "4.0 0 0");
+}

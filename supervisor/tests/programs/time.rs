@@ -27,7 +27,9 @@ fn clocks_follow_sleeps_and_timeouts() {
 
 #[test]
 fn random_bytes_depend_only_on_the_seed() {
-    let words = python("print(os.getrandom(8).hex(), open('/dev/urandom', 'rb').read(8).hex(), hash('a'))");
+    let words = python(
+        "print(os.getrandom(8).hex(), open('/dev/urandom', 'rb').read(8).hex(), os.pread(os.open('/dev/urandom', 0), 8, 0).hex(), hash('a'))",
+    );
     let (first, second) = (twice(CONFIG, &words), once(Config { seed: 2, ..CONFIG }, &words).0);
     assert!(first.split(' ').zip(second.split(' ')).all(|(a, b)| a != b), "{first} and {second}");
 }
@@ -165,7 +167,9 @@ fn the_processors_counter_follows_virtual_time() {
     // The instruction must be in a file, because only those are searched on arm64.
     let own = std::env::current_exe().unwrap().display().to_string();
     let words = [&*own, "--exact", "time::print_the_counter", "--ignored", "--nocapture"].map(String::from);
-    assert!(twice(CONFIG, &words).contains("the counter has advanced by 100 s"));
+    assert!(
+        twice(CONFIG, &words).contains("the counter has advanced by 100 s, blocked: true, handled: true")
+    );
 }
 
 #[test]
@@ -185,8 +189,21 @@ fn print_the_counter() {
         count as f64 / frequency as f64
     };
     if std::env::var_os("CONTAINER").is_some() {
+        // Rust's runtime has a handler for SIGSEGV, which the read raises on x86-64.
+        let all = nix::sys::signal::SigSet::all();
+        all.thread_block().unwrap();
+        let sets = |name: &str| {
+            let status = std::fs::read_to_string("/proc/thread-self/status").unwrap();
+            let set = status.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim().to_owned();
+            u64::from_str_radix(&set, 16).unwrap() & 1 << (libc::SIGSEGV - 1) != 0
+        };
         let before = seconds();
         std::thread::sleep(std::time::Duration::from_secs(100));
-        println!("the counter has advanced by {:.0} s", seconds() - before);
+        let passed = seconds() - before;
+        println!(
+            "the counter has advanced by {passed:.0} s, blocked: {}, handled: {}",
+            sets("SigBlk:"),
+            sets("SigCgt:")
+        );
     }
 }

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"log"
 	"os"
 	"strings"
@@ -11,6 +12,8 @@ import (
 )
 
 func main() {
+	commitsEarly := flag.Bool("commit-early", false, "commit before the invoices are written, which can lose orders")
+	flag.Parse()
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP_SERVERS"), ",")...),
 		kgo.ConsumerGroup("billing"),
@@ -30,6 +33,11 @@ func main() {
 		// The client keeps trying after these errors.
 		fetches.EachError(func(_ string, _ int32, err error) { log.Print(err) })
 		orders := fetches.Records()
+		if *commitsEarly {
+			if err := client.CommitRecords(ctx, orders...); err != nil {
+				log.Print(err)
+			}
+		}
 		invoices := make([]*kgo.Record, len(orders))
 		for i, order := range orders {
 			invoices[i] = &kgo.Record{Topic: "invoices", Key: order.Key, Value: order.Value}

@@ -124,13 +124,11 @@ fn first_valid_date(date: Date, security: &Security, out: &Out) -> Option<Date> 
     let first = validity.from.max(Date::EARLIEST_START);
     if !validity.includes(first) || !first.can_begin_a_run() {
         out.warnings(&[format!(
-            "warning: {problem}, and there is no date at which a run could use them all"
+            "warning: {problem}, nor are server.pem and its issuer together at any other at which a run could begin"
         )]);
         return None;
     }
-    out.warnings(&[format!(
-        "note: {problem}, so the runs begin at {first}, the first date at which they are"
-    )]);
+    out.warnings(&[format!("note: {problem}, but only {validity}, so the runs begin at {first}")]);
     Some(first)
 }
 

@@ -65,11 +65,14 @@ impl Certificates {
         self.validity_of(&self.chain)
     }
 
-    /// Returns when that is so for the client's certificate too, if the directory has one.
+    /// Returns when that is so for the client's certificate too, if the directory has one and there is such a date. A
+    /// client need not use its certificate.
     pub fn validity(&self) -> Option<Validity> {
         let of_client =
             read(&self.directory.join(CLIENT_CERTIFICATE), "certificate", all_in).unwrap_or_default();
-        self.validity_of_brokers().into_iter().chain(self.validity_of(&of_client)).reduce(Validity::and)
+        let of_brokers = self.validity_of_brokers()?;
+        let of_both = self.validity_of(&of_client).map(|of_client| of_brokers.and(of_client));
+        Some(of_both.filter(|both| both.from <= both.until).unwrap_or(of_brokers))
     }
 
     fn validity_of(&self, chain: &[CertificateDer<'_>]) -> Option<Validity> {

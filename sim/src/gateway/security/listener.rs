@@ -2,7 +2,7 @@
 
 use super::certificates::Certificates;
 use super::der::{self, Validity};
-use super::logins::Protocol;
+use super::logins::{OTHER_DATE, Protocol};
 use crate::host::Date;
 use kafka::config::{ClientCertificates, SecurityConfig};
 use rustls::pki_types::UnixTime;
@@ -106,12 +106,14 @@ impl Listener {
             && let Some(validity) = self.validity.filter(|validity| !validity.includes(date))
         {
             return format!(
-                "a client has rejected the brokers' certificate, because it is valid {validity}, and the date is {date}"
+                "a client has rejected the brokers' certificate. It is valid {validity}, {OTHER_DATE}"
             );
         }
         let wrong_date = |limit: &str, time: &UnixTime| {
-            let limit = format!("{limit} {}", Date(time.as_secs() as i64));
-            format!("a client's certificate is valid only {limit}, and the date is {date}")
+            format!(
+                "a client's certificate is valid only {limit} {}, {OTHER_DATE}",
+                Date(time.as_secs() as i64)
+            )
         };
         match error {
             Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
@@ -121,9 +123,7 @@ impl Listener {
                 wrong_date("until", not_after)
             }
             Error::AlertReceived(AlertDescription::CertificateExpired) => {
-                format!(
-                    "a client has rejected the brokers' certificate or its issuer as expired. The date is {date}"
-                )
+                "a client has rejected the brokers' certificate or its issuer as expired at the date of this run".into()
             }
             Error::InvalidMessage(InvalidMessage::InvalidContentType) => self.protocol.other_than_tls(),
             Error::AlertReceived(BadCertificate | CertificateUnknown | DecryptError | UnknownCA) => {

@@ -6,6 +6,9 @@ use kafka::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+/// Ends a message that says when something is valid. It leaves out the date, so that each retry has the same message.
+pub(super) const OTHER_DATE: &str = "but not at the date of this run. In virtual time, `--date` sets it";
+
 /// How long before its issue a simulated broker accepts a token, because its clock can be behind that of a real client.
 const EARLIEST_TOKEN_MILLIS: i64 = 600_000;
 
@@ -64,14 +67,14 @@ impl Login {
     /// Returns why a broker refuses the token at this date, if the date is the reason.
     pub fn why_not_valid_at(&self, date: Timestamp) -> Option<String> {
         let Claim::Token { issued, expires, .. } = &self.claim else { return None };
-        let problem = match issued {
-            _ if *expires <= date => format!("has expired at {}", Date::from_millis(expires.0)),
+        let limit = match issued {
+            _ if *expires <= date => format!("until {}", Date::from_millis(expires.0)),
             Some(issued) if issued.0 > date.0 + EARLIEST_TOKEN_MILLIS => {
-                format!("is issued at {}", Date::from_millis(issued.0))
+                format!("from {}", Date::from_millis(issued.0))
             }
             _ => return None,
         };
-        Some(format!("a client's OAUTHBEARER token {problem}, and the date is {}", Date::from_millis(date.0)))
+        Some(format!("a client's OAUTHBEARER token is valid only {limit}, {OTHER_DATE}"))
     }
 }
 
@@ -132,5 +135,20 @@ impl From<StoredLogin> for Login {
             }
         };
         Login { header: header.map(|(client_id, version)| (client_id.into(), version)), claim }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_that_is_not_valid_at_the_date_says_so() {
+        let hour = |number: i64| Timestamp(number * 3_600_000);
+        let claim = Claim::Token { user: "shop".into(), issued: Some(hour(2)), expires: hour(4) };
+        let at = |date| Login { header: None, claim: claim.clone() }.why_not_valid_at(hour(date));
+        assert_eq!(at(3), None);
+        assert!(at(1).unwrap().contains("valid only from 1970-01-01T02:00:00Z, but not at the date"));
+        assert!(at(4).unwrap().contains("valid only until 1970-01-01T04:00:00Z"));
     }
 }

@@ -131,7 +131,7 @@ fn about_virtual_time(caveats: &[Caveat]) -> Vec<String> {
                 lines.push(format!("`--clock real` shows whether it matters that {}", caveat.text));
             }
             Concern::RefusedConnection => lines.push(caveat.text.clone()),
-            Concern::Sharing | Concern::Minor => {}
+            Concern::Sharing | Concern::Discarded | Concern::Minor => {}
         }
     }
     lines.truncate(MOST_CAVEATS);

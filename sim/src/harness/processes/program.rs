@@ -62,11 +62,14 @@ pub(crate) struct Program {
 }
 
 impl Program {
+    /// The beginning of the random name of the directory with the output and the recording.
+    pub const PREFIX: &str = "trial-output-";
+
     /// # Errors
     /// If no temporary directory can be created.
     pub fn new(words: &[OsString], seed: u64, output: Output) -> Result<Program, Problem> {
         let create = || {
-            let directory = Builder::new().prefix("trial-").tempdir()?;
+            let directory = Builder::new().prefix(Program::PREFIX).tempdir()?;
             let data = RunDirectory::create(seed)?;
             Ok(Program { words: words.to_vec(), directory, data: Some(data), output })
         };

@@ -21,14 +21,16 @@ const LONGEST_QUOTE: usize = 100;
 const ONLY_FIRST_DIFFERS: &str =
     "only the first of three runs differed, as when it fills a cache; this is the result of the other two";
 
+const ONLY_FIRST_PASSES: &str = "the first of three runs did NOT fail, so it may have left something behind that makes the other two fail";
+
 /// What further runs of a seed have shown.
 pub(crate) enum Repeat {
-    /// The runs have the same hash and result.
+    /// Two runs have the same hash and result.
     Same {
         /// How what the programs have printed differs.
-        output: Option<String>,
-        /// How the first run differs, if only the second and the third are the same.
-        first_run: Option<Difference>,
+        output: Option<Difference>,
+        /// The first run, if only the second and the third are the same.
+        first_run: Option<FirstRun>,
     },
     Differs {
         difference: Difference,
@@ -38,10 +40,17 @@ pub(crate) enum Repeat {
     },
 }
 
+/// A first run that differs from the later ones.
+pub(crate) struct FirstRun {
+    difference: Difference,
+    /// Whether it has passed, and they have not.
+    has_passed_alone: bool,
+}
+
 /// Where two runs first differ.
 pub(crate) struct Difference {
-    /// The first input of the cluster that differs, in words.
-    pub input: String,
+    /// The first input of the cluster or line of output that differs, in words.
+    effect: String,
     /// The first system call that differs, if both runs were traced.
     call: Option<CallDifference>,
 }
@@ -59,9 +68,9 @@ pub(super) fn check(
     let Some(second) = run_again()? else { return Ok(None) };
     let second_judged = Judged::of(&second.history);
     if run.history.hash() == second.history.hash() && judged.outcome == second_judged.outcome {
-        return Ok(Some(Repeat::Same { output: in_outputs([run, &second]), first_run: None }));
+        return Ok(Some(Repeat::Same { output: Difference::of_outputs([run, &second]), first_run: None }));
     }
-    let mut difference = Difference::of([run, &second]);
+    let mut difference = Difference::of_inputs([run, &second]);
     let mut later = None;
     if let Some(third) = run_again()? {
         let is_settled = second.history.hash() == third.history.hash()
@@ -71,28 +80,38 @@ pub(super) fn check(
         if is_settled && has_own_failure {
             later = Some(second_judged.outcome);
         } else if is_settled {
-            let output = in_outputs([&second, &third]);
+            let output = Difference::of_outputs([&second, &third]);
+            let has_passed_alone = !judged.outcome.is_failure() && second_judged.outcome.is_failure();
             *run = second;
             *judged = second_judged;
-            return Ok(Some(Repeat::Same { output, first_run: Some(difference) }));
+            return Ok(Some(Repeat::Same {
+                output,
+                first_run: Some(FirstRun { difference, has_passed_alone }),
+            }));
         } else if difference.call.is_none() {
-            difference = Difference::of([&second, &third]);
+            difference = Difference::of_inputs([&second, &third]);
         }
     }
     Ok(Some(Repeat::Differs { difference, caveats: run.history.caveats.clone(), later }))
 }
 
 impl Difference {
-    fn of(runs: [&Run; 2]) -> Difference {
+    fn new(effect: String, runs: [&Run; 2]) -> Difference {
         let [one, other] = runs.map(|run| run.program.trace_file());
-        Difference {
-            input: in_inputs(runs).unwrap_or("no recorded request shows where".to_owned()),
-            call: supervised::first_differing_call([&one, &other]),
-        }
+        Difference { effect, call: supervised::first_differing_call([&one, &other]) }
+    }
+
+    fn of_inputs(runs: [&Run; 2]) -> Difference {
+        Difference::new(in_inputs(runs).unwrap_or("no recorded request shows where".to_owned()), runs)
+    }
+
+    fn of_outputs(runs: [&Run; 2]) -> Option<Difference> {
+        let effect = runs[0].program.instances().find_map(|instance| in_output(runs, instance))?;
+        Some(Difference::new(effect, runs))
     }
 
     /// Returns the first system call that differs, in words.
-    pub fn call(&self) -> Option<String> {
+    fn call(&self) -> Option<String> {
         let call = self.call.as_ref()?;
         Some(format!("in instance {}, {}", call.container, call.description))
     }
@@ -106,7 +125,7 @@ impl Difference {
             && !varying.is_empty()
         {
             lines.push(format!(
-                "before that call, these had other results, which often has no effect: {}",
+                "before it, these calls that vary in most runs had other results: {}",
                 varying.join(", ")
             ));
         }
@@ -122,15 +141,16 @@ impl Repeat {
     /// Returns the first difference, which may be only in the output.
     pub fn difference(&self) -> Option<&str> {
         match self {
-            Repeat::Same { output, .. } => output.as_deref(),
-            Repeat::Differs { difference, .. } => Some(&difference.input),
+            Repeat::Same { output, .. } => Some(&output.as_ref()?.effect),
+            Repeat::Differs { difference, .. } => Some(&difference.effect),
         }
     }
 
     /// Returns the first system call that differs, even if that is only so in the first run.
     pub fn call(&self) -> Option<String> {
         match self {
-            Repeat::Same { first_run, .. } => first_run.as_ref()?.call(),
+            Repeat::Same { first_run: Some(first), .. } => first.difference.call(),
+            Repeat::Same { output, .. } => output.as_ref()?.call(),
             Repeat::Differs { difference, .. } => difference.call(),
         }
     }
@@ -145,31 +165,36 @@ impl Repeat {
         let mut lines = Vec::new();
         match self {
             Repeat::Same { output, first_run } => {
-                lines.push(match output {
-                    None => format!("repeats exactly with --seed {seed}"),
-                    Some(output) => format!("repeats with --seed {seed}, but {output}"),
-                });
-                if let Some(difference) = first_run {
-                    lines.push(ONLY_FIRST_DIFFERS.to_owned());
-                    lines.extend(difference.lines_about_calls());
+                match output {
+                    None => lines.push(format!("repeats exactly with --seed {seed}")),
+                    Some(output) => {
+                        lines.push(format!("repeats with --seed {seed}, but {}", output.effect));
+                        lines.extend(output.lines_about_calls());
+                    }
+                }
+                if let Some(first) = first_run {
+                    lines.push(
+                        if first.has_passed_alone { ONLY_FIRST_PASSES } else { ONLY_FIRST_DIFFERS }
+                            .to_owned(),
+                    );
+                    lines.extend(first.difference.lines_about_calls());
                 }
             }
             Repeat::Differs { difference, caveats, later } => {
-                lines.push(format!("does NOT repeat: {}", difference.input));
+                lines.push(format!("does NOT repeat: {}", difference.effect));
                 if let Some(outcome) = later {
                     let result = if outcome.is_failure() { "fail in another way" } else { "do not fail" };
                     lines.push(format!("the second and the third run are the same, and {result}"));
                 }
                 lines.extend(difference.lines_about_calls());
-                let is_cause = |caveat: &&Caveat| {
-                    !matches!(caveat.concern, Concern::RefusedCall | Concern::RefusedConnection)
-                };
-                lines.extend(
-                    caveats
-                        .iter()
-                        .filter(is_cause)
-                        .map(|caveat| format!("it may matter that {}", caveat.text)),
-                );
+                for caveat in caveats {
+                    if matches!(
+                        caveat.concern,
+                        Concern::Repeat | Concern::RealData | Concern::Sharing | Concern::Minor
+                    ) {
+                        lines.push(format!("it may matter that {}", caveat.text));
+                    }
+                }
             }
         }
         lines
@@ -185,11 +210,6 @@ fn first_difference<T>(
         Some([one.next(), other.next()]).filter(|pair| pair.iter().any(Option::is_some))
     });
     pairs.enumerate().find(|(_, pair)| !matches!(pair, [Some(one), Some(other)] if is_same(one, other)))
-}
-
-/// Returns how the output of any instance differs.
-fn in_outputs(runs: [&Run; 2]) -> Option<String> {
-    runs[0].program.instances().find_map(|instance| in_output(runs, instance))
 }
 
 /// Returns how the output of an instance differs.

@@ -44,7 +44,9 @@ fn with_tls(
 ) -> Client<StreamOwned<ClientConnection, TcpStream>> {
     let (certificate, mut roots) =
         (|name| CertificateDer::from_pem_file(directory.join(name)).unwrap(), RootCertStore::empty());
-    roots.add(certificate("ca.pem")).unwrap();
+    roots.add_parsable_certificates(
+        CertificateDer::pem_file_iter(directory.join("ca.pem")).unwrap().flatten(),
+    );
     let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
     let key = PrivateKeyDer::from_pem_file(directory.join("client.key")).unwrap();
@@ -246,6 +248,58 @@ fn a_run_with_tls_repeats_in_virtual_time_and_its_files_have_no_password() {
     let texts =
         Vec::from_iter(files.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).chain([ran.output]));
     assert!(texts.len() == 4 && texts.iter().all(|text| !text.contains(PASSWORD)));
+}
+
+/// The program of the next test. It connects with its certificate at once, and again after two hours.
+#[test]
+#[ignore = "a program that another test runs"]
+fn certified_program() {
+    let Ok(authority) = std::env::var("KAFKA_SSL_CA_LOCATION") else { return };
+    let address = std::env::var("BOOTSTRAP_SERVERS").unwrap();
+    let connect = || with_tls(&address, Path::new(&authority).parent().unwrap(), true);
+    assert!(connect().is_served());
+    println!("served at first");
+    std::thread::sleep(std::time::Duration::from_secs(7200));
+    assert!(connect().is_served());
+}
+
+#[test]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+fn a_run_begins_when_its_certificates_are_valid_and_says_when_they_no_longer_are() {
+    for (expiring, reason) in [("server", "It is valid from 2040"), ("client", "is valid only until 2040")] {
+        let folder = tempfile::tempdir().unwrap();
+        let write = |name: String, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        let mut authorities = String::new();
+        for name in ["server", "client"] {
+            let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+            params.distinguished_name.push(rcgen::DnType::CommonName, name);
+            if name == expiring {
+                params.not_before = rcgen::date_time_ymd(2040, 2, 3);
+                params.not_after = params.not_before + std::time::Duration::from_secs(3600);
+            }
+            let key = rcgen::KeyPair::generate().unwrap();
+            let certificate = params.self_signed(&key).unwrap().pem();
+            write(format!("{name}.pem"), &certificate);
+            write(format!("{name}.key"), &key.serialize_pem());
+            authorities += &certificate;
+        }
+        write("ca.pem".to_owned(), &authorities);
+        let options =
+            "test --seed 1 --chaos none --brokers 1 --era 2.8 --tls . --set ssl.client.auth=required --";
+        let own = std::env::current_exe().unwrap();
+        let command = [
+            own.to_str().unwrap(),
+            "--ignored",
+            "--exact",
+            "--nocapture",
+            "serve::security::certified_program",
+        ];
+        let ran = trial(folder.path(), "", &options.split(' ').chain(command).collect::<Vec<_>>());
+        ran.has(1, &["so the runs begin at 2040-02-03T00:00:00Z", reason, "but not at the date of this run"]);
+        let saved = std::fs::read_dir(folder.path().join("found")).unwrap();
+        let saved: String = saved.flat_map(|file| std::fs::read_to_string(file.unwrap().path())).collect();
+        assert!(saved.contains("served at first") && saved.contains("2040-02-03T00:00:00Z"), "{saved}");
+    }
 }
 
 #[test]

@@ -44,11 +44,120 @@ fn twice_names_the_first_difference() {
     twice("echo >> lines; wc -l < lines")
         .has(0, &["line 1 of the output of instance 1 is `1`, and then `2`"]);
     twice("echo >> exits; exit $(wc -l < exits)").has(1, &["does NOT repeat", "exits with code 2"]);
-    let difference =
-        ["seed 1 DIFFERS", "exits with code 0 at 6.0", "exits with code 0 at 7.0", "files that have changed"];
+    let difference = ["seed 1 DIFFERS", "exits with code 0 at 6.0", "exits with code 0 at 7.0"];
     twice("echo >> runs; sleep $(wc -l < runs)").has(1, &difference);
-    trial(folder.path(), "", &["test", "--twice", "--clock", "real", "--", "true"])
-        .has(2, &["needs the virtual clock"]);
+    let call = [
+        "the first system call that differs: in instance 1, a thread of `wc` at 0.0",
+        "/bytes returns 1 bytes",
+    ];
+    std::fs::write(folder.path().join("bytes"), "").unwrap();
+    twice("echo >> bytes; sleep $(wc -l < bytes)").has(1, &call);
+    for option in [&["--twice"][..], &["--isolated"], &["--date", "2027-01-01"]] {
+        trial(folder.path(), "", &[&["test"], option, &["--clock", "real", "--", "true"]].concat())
+            .has(2, &[option[0], "needs the virtual clock"]);
+    }
+}
+
+#[test]
+fn a_third_run_settles_a_first_that_fills_a_cache_and_hides_no_failure() {
+    let with =
+        |script: &str| run(tempfile::tempdir().unwrap().path(), "--twice --seed 1 --chaos none", script);
+    let settled = with("test -e cache || { touch cache; sleep 1; }");
+    assert_eq!(
+        [&settled["ok"], &settled["repeats"], &settled["only_first_run_differs"]],
+        [true; 3],
+        "{settled}"
+    );
+    assert!(settled["differing_call"].as_str().unwrap().contains("of cache returns ENOENT"), "{settled}");
+    let fails_first = with("test -e cache || { touch cache; exit 1; }");
+    assert_eq!([&fails_first["ok"], &fails_first["repeats"]], [false; 2], "{fails_first}");
+    let fails_later = with("test -e cache && exit 1; touch cache");
+    assert_eq!([&fails_later["ok"], &fails_later["repeats"]], [false, true], "{fails_later}");
+}
+
+#[test]
+fn the_log_has_each_system_call() {
+    let folder = tempfile::tempdir().unwrap();
+    let options =
+        ["--log", "trial::supervisor=debug", "test", "--seed", "1", "--chaos", "none", "--", "sleep", "7"];
+    trial(folder.path(), "", &options).has(
+        0,
+        &["(a thread of `sleep`): `clock_nanosleep` waits", " 7.0000", "`clock_nanosleep` returns 0"],
+    );
+}
+
+#[test]
+fn each_instance_has_a_directory_that_outlasts_its_restarts_and_all_share_another() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = "test {instance-dir} = $TRIAL_INSTANCE_DIR && echo {instance} | tee -a {dir}/all >>{instance-dir}/own
+        sleep 0.5; echo $(cat {instance-dir}/own) of $(wc -l <{dir}/all) >seen-{instance}; echo $TRIAL_DIR >path";
+    for clock in ["virtual", "real"] {
+        let options =
+            format!("test --clock {clock} --feed orders --instances 2 --catch-up 4s --seed 0 --chaos none");
+        trial(folder.path(), "", &options.split(' ').chain(["--", "sh", "-c", script]).collect::<Vec<_>>());
+        let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+        for instance in ["1", "2"] {
+            let seen = read(&format!("seen-{instance}"));
+            let (own, all) = seen.trim().split_once(" of ").unwrap();
+            let starts = own.split(' ').inspect(|one| assert_eq!(*one, instance)).count();
+            assert!(starts > 1 && all.parse::<usize>().unwrap() > starts, "{clock}: {seen}");
+        }
+    }
+}
+
+#[test]
+fn a_saved_failure_keeps_its_date() {
+    let folder = tempfile::tempdir().unwrap();
+    let failure = run(folder.path(), "--seed 1 --date 2031-05-06T07:08:09+01:00", "date -u +%FT%T; exit 1");
+    let again = run(folder.path(), failure["found"].as_str().unwrap(), "date -u +%FT%T; exit 1");
+    assert!([failure, again].iter().all(|run| run["details"].to_string().contains("2031-05-06T06:08:09")));
+    trial(folder.path(), "", &["test", "--date", "tomorrow", "--", "true"]).has(2, &["such as 2027-03-01"]);
+}
+
+#[test]
+fn a_server_outside_gets_a_warning_unless_the_run_is_isolated() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    server.set_nonblocking(true).unwrap();
+    let address = server.local_addr().unwrap();
+    let script = format!("exec 3<>/dev/tcp/127.0.0.1/{}", address.port());
+    let test =
+        |option| trial(folder.path(), "", &["test", "--seeds", "0..2", option, "--", "bash", "-c", &script]);
+    test("--isolated").has(1, &[&format!("cannot reach the server at {address}"), "--isolated -- bash"]);
+    assert!(server.accept().is_err());
+    let open = test("--no-shrink");
+    open.has(0, &[&format!("warning: the program uses the server at {address}"), "Its data is real"]);
+    assert_eq!(open.output.matches("Its data is real").count(), 1);
+}
+
+#[test]
+fn a_temporary_file_that_the_command_names_gets_a_note() {
+    let folder = tempfile::tempdir().unwrap();
+    let report = format!("{}.xml", folder.path().display());
+    let ran =
+        trial(folder.path(), "", &["test", "--seed", "1", "--", "sh", "-c", &format!("echo text >{report}")]);
+    // Without namespaces, the note says that the file can collide.
+    assert!(
+        ran.output.contains("removed after the run") || ran.output.contains("can collide"),
+        "{}",
+        ran.output
+    );
+    assert!(!Path::new(&report).exists());
+}
+
+#[test]
+fn a_refused_call_is_named_only_if_the_run_fails() {
+    let folder = tempfile::tempdir().unwrap();
+    // 425 is `io_uring_setup` on every processor.
+    let names_it = |code: u8| {
+        let result = run(
+            folder.path(),
+            "--seed 1 --chaos none",
+            &format!("perl -e 'syscall(425, 1, 0); exit {code}'"),
+        );
+        result["details"].to_string().contains("refuses the system call `io_uring_setup` with ENOSYS")
+    };
+    assert_eq!([0, 1].map(names_it), [false, true]);
 }
 
 #[test]
