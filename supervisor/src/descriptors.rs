@@ -161,6 +161,14 @@ impl Descriptor {
         poll(&mut [self.polled(events)], 0) > 0
     }
 
+    /// Returns the number of bytes that can be read from a socket or a pipe.
+    pub fn unread(&self) -> usize {
+        let mut count: libc::c_int = 0;
+        // SAFETY: the request writes one `int`.
+        unsafe { libc::ioctl(self.fd().raw(), libc::FIONREAD, &raw mut count) };
+        count as usize
+    }
+
     pub fn flags(&self) -> OFlag {
         fcntl(self.fd(), FcntlArg::F_GETFL).map_or(OFlag::empty(), OFlag::from_bits_retain)
     }

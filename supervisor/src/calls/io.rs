@@ -154,7 +154,7 @@ impl Supervisor {
             return false;
         }
         let parts = transfer.buffers.parts(thread.tracee).unwrap_or_default();
-        unread(socket) < total_of(&parts).min(PART)
+        socket.unread() < total_of(&parts).min(PART)
     }
 
     /// Handles a call with which the kernel copies from another descriptor to `fd`.
@@ -276,19 +276,13 @@ fn outcome_without_waiting(thread: &Thread, transfer: Transfer, descriptor: &Des
         Direction::Out if is_wake_up => Outcome::Woke(Next::Execute),
         Direction::Out if is_suspected && !descriptor.is_ready(libc::POLLOUT) => Outcome::Idle(Next::Execute),
         Direction::Out => Outcome::Done(Next::Execute),
-        Direction::In if is_suspected && unread(descriptor) > if is_socket { 0 } else { LARGEST_WAKE_UP } => {
+        Direction::In
+            if is_suspected && descriptor.unread() > if is_socket { 0 } else { LARGEST_WAKE_UP } =>
+        {
             Outcome::Done(Next::Execute)
         }
         Direction::In => Outcome::Idle(Next::Execute),
     }
-}
-
-/// Returns the number of bytes that can be read from a socket or a pipe.
-fn unread(descriptor: &Descriptor) -> usize {
-    let mut count: libc::c_int = 0;
-    // SAFETY: the request writes one `int`.
-    unsafe { libc::ioctl(descriptor.fd().raw(), libc::FIONREAD, &raw mut count) };
-    count as usize
 }
 
 /// Returns whether a call moves nothing but a stream of bytes, so that the supervisor can do that in its place.

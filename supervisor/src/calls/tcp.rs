@@ -284,10 +284,7 @@ impl Supervisor {
             peer.write_address(thread.tracee, link.peer, *is_v6).ok();
         }
         let state = State::Connected { link, is_in_progress: false };
-        let mut socket = Socket { is_v6: *is_v6, state, options: options.clone(), ..Socket::default() };
-        if !self.network.connections.has(link.connection) {
-            socket.error = Some(Errno::ECONNRESET);
-        }
+        let socket = Socket { is_v6: *is_v6, state, options: options.clone(), ..Socket::default() };
         self.network.sockets.insert(inode, socket);
         self.apply_linger(inode);
         if let Some(accepted) = self.add_descriptor_after_call(thread, new, kind)? {
@@ -336,12 +333,12 @@ impl Supervisor {
             return Err(Failed::Call(if is_write { Errno::EPIPE } else { Errno::ENOTCONN }));
         };
         self.network.connections.set_socket(connection, descriptor);
-        // A Unix socket would report EPIPE, and raise SIGPIPE, even for the first write after a reset.
-        if is_write
-            && !self.network.connections.has(connection)
-            && let Ok(errno @ 1..) = getsockopt(descriptor.fd(), sockopt::SocketError)
-        {
-            return Err(Failed::Call(Errno::from_raw(errno)));
+        if !self.network.connections.has(connection) && (is_write || descriptor.unread() == 0) {
+            // For a write, a Unix socket would report EPIPE and raise SIGPIPE, even if it knows of the reset.
+            let is_known = getsockopt(descriptor.fd(), sockopt::SocketError) == Ok(libc::ECONNRESET);
+            if self.network.connections.take_reset(connection) || is_known {
+                return Err(Failed::Call(Errno::ECONNRESET));
+            }
         }
         let sender = sender_of(thread, transfer);
         let mut outcome = self.transfer_when_ready(thread, transfer, descriptor)?;

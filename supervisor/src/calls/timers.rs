@@ -74,7 +74,7 @@ impl Supervisor {
         let start = if is_absolute { 0 } else { self.reading(&self.timers.all[position].clock) + CLOCK_LEAD };
         let timer = &mut self.timers.all[position];
         timer.due = (value > 0).then(|| start.saturating_add(value));
-        timer.every = every;
+        timer.every = if value > 0 { every } else { 0 };
     }
 
     /// Writes a timer's interval and remaining time to the old settings, and then sets it from the new ones.

@@ -8,14 +8,14 @@ use crate::descriptors::{Descriptor, Fd, poll};
 use crate::{Event, NEVER, Time};
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, Shutdown, getsockopt, recv, send, shutdown, sockopt};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::{Rc, Weak};
 
 /// The most bytes that are read from a socket at once.
 const READ_SIZE: usize = 256 << 10;
 
 /// No more is read from a program while the supervisor holds this many bytes for its peer.
-const WINDOW: usize = 1 << 20;
+const WINDOW: usize = 2 << 20;
 
 /// A read of this many bytes may have made room for which a program is waiting.
 const MAKES_ROOM: usize = 4096;
@@ -118,6 +118,8 @@ pub struct Connections {
     ends: BTreeMap<ConnectionId, End>,
     /// Each segment with its destination, by its time of arrival and its number.
     segments: BTreeMap<(Time, u64), (ConnectionId, Segment)>,
+    /// The connections that were reset while their Unix sockets could not be told.
+    unreported_resets: BTreeSet<ConnectionId>,
     /// The number of ends and segments so far.
     created: u64,
     /// The ends whose entries were added to the current scan.
@@ -177,6 +179,11 @@ impl Connections {
     /// Returns whether the supervisor still has its end of a connection.
     pub fn has(&self, id: ConnectionId) -> bool {
         self.ends.contains_key(&id)
+    }
+
+    /// Returns whether the supervisor must report that a connection was reset, which it does once.
+    pub fn take_reset(&mut self, id: ConnectionId) -> bool {
+        self.unreported_resets.remove(&id)
     }
 
     pub fn leads_to_owner(&self, id: ConnectionId) -> bool {
@@ -378,8 +385,13 @@ impl Connections {
             }
             Segment::Reset => {
                 // A Unix socket gets ECONNRESET if its peer is closed with unread bytes.
-                if let Some(socket) = end.socket.upgrade() {
-                    send(socket.fd().raw(), &[0], MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL).ok();
+                let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
+                let leave_byte = || {
+                    end.socket.upgrade().is_some_and(|socket| send(socket.fd().raw(), &[0], flags).is_ok())
+                };
+                // After the end of the stream, Linux reports no reset.
+                if end.output != Output::Finished && !leave_byte() {
+                    self.unreported_resets.insert(id);
                 }
                 self.ends.remove(&id);
             }

@@ -145,10 +145,12 @@ fn a_reset_is_seen_after_a_half_close_and_before_accept() {
     let code = "
         client, server = pair(); server.send(b'a'); client.shutdown(socket.SHUT_WR); client.close()
         print(code_of(server.send, b'a'), code_of(server.getpeername))
+        client, server = pair(); client.send(b'a'); client.shutdown(socket.SHUT_WR); server.close()
+        print(code_of(client.recv, 1))
         listener = listening(); client = connected(listener.getsockname()[1])
         client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, (1).to_bytes(8, 'little')); client.close()
         print(code_of(accept(listener)[0].recv, 1))";
-    check(code, "ECONNRESET ENOTCONN; ECONNRESET");
+    check_as_linux(code, "EPIPE ENOTCONN; ECONNRESET; ECONNRESET");
 }
 
 #[test]
