@@ -140,6 +140,7 @@ impl Supervisor {
             counter_reads: 0,
             timeouts: 0,
             interruptions: 0,
+            has_slept_in_kernel: false,
             pace: Pace::default(),
         })
     }

@@ -140,8 +140,10 @@ pub struct Thread {
     pub counter_reads: u64,
     /// The number of waits in a row that have timed out.
     pub timeouts: u32,
-    /// How often the thread was interrupted, because it had slept in the kernel or was spinning.
+    /// How often the thread was interrupted because it was spinning.
     pub interruptions: u32,
+    /// Whether it has waited in a call that the supervisor does not handle.
+    pub has_slept_in_kernel: bool,
     pub pace: Pace,
 }
 

@@ -150,7 +150,10 @@ impl Supervisor {
             Next::Wait(_) | Next::Loose => unreachable!("a thread that waits does not run"),
         }
         self.trace_decided_result(thread)?;
-        self.waiter.watchdog.begin(tracee, thread.leader, thread.interruptions > 0);
+        self.waiter.watchdog.begin(tracee, thread.leader, |finding| match finding {
+            Finding::Sleeps => thread.has_slept_in_kernel,
+            Finding::Spins => thread.interruptions > 0,
+        });
         let stop = self.run_to_stop(thread);
         self.waiter.watchdog.end();
         stop
@@ -315,7 +318,7 @@ impl Supervisor {
                 self.caveats.insert(Caveat::Unhandled { thread: thread.name(), call });
                 // The kernel restarts the call, and the other threads run meanwhile.
                 thread.tracee.resume(0)?;
-                thread.interruptions += 1;
+                thread.has_slept_in_kernel = true;
                 thread.next = Next::Loose;
                 thread.wake_at = self.now + LOOSE_INTERVAL;
             }

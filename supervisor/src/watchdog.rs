@@ -16,7 +16,7 @@ const INTERVALS: [Duration; 2] = [Duration::from_millis(100), Duration::from_mil
 const LONGEST_SLEEP: Duration = Duration::from_secs(1);
 const MOST_CPU: Duration = Duration::from_secs(3);
 
-/// Both limits for a thread that has been interrupted before.
+/// Each limit for a thread that has exceeded it before.
 const SHORT_LIMIT: Duration = Duration::from_millis(10);
 
 /// Why a thread was interrupted.
@@ -34,7 +34,9 @@ struct Shared {
     leader: AtomicI32,
     /// Counts the times that a thread was resumed.
     turn: AtomicU64,
-    is_suspect: AtomicBool,
+    /// Whether that thread was interrupted before because it slept, and because it was spinning.
+    has_slept: AtomicBool,
+    has_spun: AtomicBool,
     /// The last turn that was interrupted, and whether its thread was sleeping.
     interrupted: AtomicU64,
     was_sleeping: AtomicBool,
@@ -53,11 +55,12 @@ impl Watchdog {
         Ok(Watchdog { shared, thread: Some(std::thread::Builder::new().spawn(move || watch(&own))?) })
     }
 
-    /// Notes that `tracee` runs from now on. `is_suspect` says whether it has been interrupted before.
-    pub fn begin(&self, tracee: Tracee, leader: Tracee, is_suspect: bool) {
+    /// Notes that `tracee` runs from now on. `has_had` says whether it has been interrupted for a reason before.
+    pub fn begin(&self, tracee: Tracee, leader: Tracee, has_had: impl Fn(Finding) -> bool) {
         self.shared.leader.store(leader.0, Relaxed);
         self.shared.turn.store(self.shared.turn.load(Relaxed) + 1, Relaxed);
-        self.shared.is_suspect.store(is_suspect, Relaxed);
+        self.shared.has_slept.store(has_had(Finding::Sleeps), Relaxed);
+        self.shared.has_spun.store(has_had(Finding::Spins), Relaxed);
         self.shared.thread.store(tracee.0, Relaxed);
     }
 
@@ -99,16 +102,19 @@ struct Watched {
 
 impl Watched {
     fn examine(&mut self, shared: &Shared, tracee: Tracee) -> Option<Finding> {
-        let limit = |usual| if shared.is_suspect.load(Relaxed) { SHORT_LIMIT } else { usual };
+        let limit =
+            |usual, is_repeated: &AtomicBool| if is_repeated.load(Relaxed) { SHORT_LIMIT } else { usual };
         // A thread that only waits for a processor has another state, so a busy machine does not make it sleep.
         if tracee.state() != Some('S') {
             self.sleeps_since = None;
-        } else if self.sleeps_since.get_or_insert_with(Instant::now).elapsed() >= limit(LONGEST_SLEEP) {
+        } else if self.sleeps_since.get_or_insert_with(Instant::now).elapsed()
+            >= limit(LONGEST_SLEEP, &shared.has_slept)
+        {
             return Some(Finding::Sleeps);
         }
         let cpu = cpu_time_of_process(Tracee(shared.leader.load(Relaxed)));
         let used = cpu.saturating_sub(*self.cpu_before.get_or_insert(cpu));
-        (used >= limit(MOST_CPU)).then_some(Finding::Spins)
+        (used >= limit(MOST_CPU, &shared.has_spun)).then_some(Finding::Spins)
     }
 }
 

@@ -15,6 +15,9 @@ from typing import Any
 
 FAMILIES = (-1, socket.AF_INET, socket.AF_INET6, socket.AF_UNIX)
 
+# Its client binds all addresses in a second thread. If that is skipped, the test waits for ever.
+LEFT_OUT = "testSourceAddress"
+
 
 class Outside(unittest.SkipTest, OSError):
     """It is also an OSError, because modules catch that while they probe the system."""
@@ -54,13 +57,18 @@ class Result(unittest.TextTestResult):
             file.write(test.id().removeprefix("test.") + "\n")
 
 
+class Loader(unittest.TestLoader):
+    def getTestCaseNames(self, testCaseClass: type[unittest.TestCase]) -> list[str]:
+        return [name for name in super().getTestCaseNames(testCaseClass) if name != LEFT_OUT]
+
+
 def main() -> None:
     support: Any = importlib.import_module("test.support")
-    # Without resources, the tests use neither the network nor much time or memory.
-    support.use_resources = []
+    # Without resources, the tests use neither the network nor much time or memory. One module calls loopback a network.
+    support.use_resources = ["network"] if sys.argv[1] == "test_socketserver" else []
     support.verbose = 0
     sys.addaudithook(refuse_outside)
-    suite = unittest.defaultTestLoader.loadTestsFromName(f"test.{sys.argv[1]}")
+    suite = Loader().loadTestsFromName(f"test.{sys.argv[1]}")
     unittest.TextTestRunner(resultclass=Result, verbosity=2).run(suite)
 
 

@@ -129,10 +129,10 @@ impl Supervisor {
                 Kind::Socket { .. }
                     if getsockopt(descriptor.fd(), sockopt::SockType) == Ok(SockType::Stream) =>
                 {
-                    return self.transfer_in_parts(thread, direction, descriptor, &parts);
+                    return self.transfer_in_parts(thread, transfer, descriptor, &parts);
                 }
                 Kind::Pipe | Kind::Other if direction == Direction::Out && !is_small => {
-                    return self.transfer_in_parts(thread, direction, descriptor, &parts);
+                    return self.transfer_in_parts(thread, transfer, descriptor, &parts);
                 }
                 _ => {}
             }
@@ -229,13 +229,22 @@ impl Supervisor {
         }
     }
 
-    fn transfer_in_parts(
+    /// Passes on what a full socket has taken, if it leads to another program. Returns whether it then has room.
+    fn makes_room(&mut self, socket: &Descriptor) -> bool {
+        let Some(link) = self.link_of(socket) else { return false };
+        self.network.connections.pass_on(link.connection, self.now);
+        socket.is_ready(libc::POLLOUT)
+    }
+
+    /// Moves the bytes of `parts` in the thread's place. A call that does not wait ends when there is no more room.
+    pub(super) fn transfer_in_parts(
         &mut self,
         thread: &mut Thread,
-        direction: Direction,
+        Transfer { direction, flags, .. }: Transfer,
         descriptor: &Rc<Descriptor>,
         parts: &[(Address, usize)],
     ) -> Handled {
+        let may_wait = flags & libc::MSG_DONTWAIT == 0 && descriptor.is_blocking();
         let tracee = thread.tracee;
         while let Some((address, length)) = part_at(parts, thread.call.transferred) {
             let moved = match direction {
@@ -250,10 +259,11 @@ impl Supervisor {
             };
             match moved {
                 Ok(moved @ 1..) => thread.call.transferred += moved,
-                Err(Errno::EAGAIN) => return self.await_ready(thread, direction, descriptor),
-                // A socket reports this error only once.
-                Err(Errno::ECONNRESET) if thread.call.transferred == 0 => {
-                    return Err(Failed::Call(Errno::ECONNRESET));
+                Err(Errno::EAGAIN) if direction == Direction::Out && self.makes_room(descriptor) => {}
+                Err(Errno::EAGAIN) if may_wait => return self.await_ready(thread, direction, descriptor),
+                // A socket reports a reset only once.
+                Err(errno @ (Errno::EAGAIN | Errno::ECONNRESET)) if thread.call.transferred == 0 => {
+                    return Err(Failed::Call(errno));
                 }
                 // The kernel reports the error again, and raises SIGPIPE if it must.
                 Err(_) if thread.call.transferred == 0 => return Ok(Outcome::Done(Next::Execute)),
@@ -286,7 +296,7 @@ fn outcome_without_waiting(thread: &Thread, transfer: Transfer, descriptor: &Des
 }
 
 /// Returns whether a call moves nothing but a stream of bytes, so that the supervisor can do that in its place.
-fn has_only_bytes(thread: &Thread, transfer: Transfer) -> Result<bool, Errno> {
+pub fn has_only_bytes(thread: &Thread, transfer: Transfer) -> Result<bool, Errno> {
     Ok(match transfer.buffers {
         _ if transfer.flags & libc::MSG_OOB != 0 => false,
         Buffers::One { .. } | Buffers::Vector { .. } => true,

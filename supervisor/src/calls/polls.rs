@@ -15,9 +15,6 @@ use std::rc::Rc;
 /// The most descriptors in one call.
 const MOST_DESCRIPTORS: usize = 1 << 20;
 
-/// The most events that one `epoll_wait` returns.
-const MOST_EVENTS: usize = 128;
-
 /// What one of the three sets of `select` stands for.
 struct SelectSet {
     awaited: i16,
@@ -156,12 +153,15 @@ impl Supervisor {
     ) -> Handled {
         const EVENT_SIZE: usize = size_of::<libc::epoll_event>();
         let descriptor = self.copied_descriptor(thread, fd)?;
-        let mut events = [0u8; MOST_EVENTS * EVENT_SIZE];
-        let most = most.min(MOST_EVENTS as i32);
+        let most = most.min(MOST_DESCRIPTORS as i32);
+        // Programs ask for thousands of events, so the buffer is not filled first.
+        let mut events: Vec<u8> = Vec::with_capacity(most.max(0) as usize * EVENT_SIZE);
         // SAFETY: the buffer has room for `most` events, and the kernel needs no alignment.
         let ready = unsafe { libc::epoll_wait(descriptor.fd().raw(), events.as_mut_ptr().cast(), most, 0) };
         let ready = Errno::result(ready).map_err(Failed::Call)? as usize;
-        thread.tracee.write(address, &events[..ready * EVENT_SIZE])?;
+        // SAFETY: the kernel has written these bytes.
+        unsafe { events.set_len(ready * EVENT_SIZE) };
+        thread.tracee.write(address, &events)?;
         let all = vec![(descriptor, libc::POLLIN)];
         Ok(self.after_poll(thread, ready, Wait::Descriptors { all, on_timeout: Some(0), mask }))
     }

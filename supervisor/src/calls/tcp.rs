@@ -2,6 +2,7 @@
 
 use super::addresses::{loopback, unspecified};
 use super::call::{Buffers, Direction, MessageHeader, SizedResult, SocketCall, Transfer};
+use super::io::has_only_bytes;
 use super::options::inherit_options;
 use super::outcome::{Failed, Handled, Outcome, error};
 use crate::descriptors::{Descriptor, Kind};
@@ -341,8 +342,13 @@ impl Supervisor {
             }
         }
         let sender = sender_of(thread, transfer);
-        let mut outcome = self.transfer_when_ready(thread, transfer, descriptor)?;
         let is_passed_on = is_write && !self.network.connections.leads_to_owner(connection);
+        // TCP takes megabytes in one call, which is more than a Unix socket holds.
+        let mut outcome = if is_passed_on && has_only_bytes(thread, transfer)? {
+            self.transfer_in_parts(thread, transfer, descriptor, &transfer.buffers.parts(thread.tracee)?)?
+        } else {
+            self.transfer_when_ready(thread, transfer, descriptor)?
+        };
         if outcome.is_ready() && (is_passed_on || sender.is_some() || has_destination(thread, transfer)) {
             let result = self.execute_without_destination(thread, transfer, descriptor)?;
             outcome = Outcome::of_executed(result);
