@@ -79,7 +79,8 @@ impl ClockPage {
         unsafe { self.mapped.byte_add(offset).cast().as_ref() }
     }
 
-    /// Sets the reading of the monotonic clocks. While that stays the same, the program keeps what its reads have added.
+    /// Sets the reading of the monotonic clocks. While that stays the same, the program keeps what its reads have
+    /// added.
     pub fn set(&self, nanos: u64) {
         if self.word(BASE).swap(nanos, Relaxed) != nanos {
             self.word(ADVANCE).store(0, Relaxed);

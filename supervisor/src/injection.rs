@@ -68,8 +68,8 @@ impl Waiter {
 }
 
 impl Supervisor {
-    /// Executes another call in place of the one before which a thread has stopped. The thread is then at the end of its
-    /// call, with its own arguments and with the result, which is also returned.
+    /// Executes another call in place of the one before which a thread has stopped. The thread is then at the end of
+    /// its call, with its own arguments and with the result, which is also returned.
     pub(crate) fn execute_as(&mut self, thread: &Thread, call: RawCall) -> Result<i64, Gone> {
         thread.tracee.set_registers(thread.call.registers.replaced(call))?;
         let result = self.execute(thread)?;

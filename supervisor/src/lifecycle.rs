@@ -228,6 +228,7 @@ impl Supervisor {
 
     /// Removes a process that has ended or is ending, or kills it.
     pub(crate) fn end_process(&mut self, id: ProcessId) {
+        self.check_connecting();
         let Some(Process { leader, group, parent, descriptors, cpu, cpu_of_children, .. }) =
             self.processes.remove(&id)
         else {

@@ -37,7 +37,8 @@ impl Polling {
         self.pause()
     }
 
-    /// Notes that the thread has read the clock or used files hundreds of times without any other call. Returns for how long it must pause.
+    /// Notes that the thread has read the clock or used files hundreds of times without any other call. Returns for how
+    /// long it must pause.
     pub fn on_long_loop(&mut self) -> Time {
         self.calls = self.calls.max(FREE_CALLS);
         self.polled += LONG_LOOP;

@@ -70,7 +70,7 @@ class Suite:
 
 
 def cpython_suite(module: str, python: str, work: Path) -> Suite:
-    runner = shutil.copy(HERE / "cpython.py", work)
+    runner = str(shutil.copy(HERE / "cpython.py", work))
     return Suite(module, lambda file: [python, "-B", runner, module, str(file)], lambda text: set(text.splitlines()))
 
 

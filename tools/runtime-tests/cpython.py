@@ -50,7 +50,7 @@ def refuse_outside(event: str, arguments: tuple[Any, ...]) -> None:
         raise Outside(f"the host {host!r}")
 
 
-class Result(unittest.TextTestResult):
+class Result(unittest.TestResult):
     def addSuccess(self, test: unittest.TestCase) -> None:
         super().addSuccess(test)
         with Path(sys.argv[2]).open("a") as file:
@@ -69,7 +69,10 @@ def main() -> None:
     support.verbose = 0
     sys.addaudithook(refuse_outside)
     suite = Loader().loadTestsFromName(f"test.{sys.argv[1]}")
-    unittest.TextTestRunner(resultclass=Result, verbosity=2).run(suite)
+    result = Result()
+    suite.run(result)
+    for test, reason in [*result.skipped, *result.failures, *result.errors]:
+        print(f"{test.id()}: {reason}")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 //! Intercepts the instruction with which a program on arm64 reads the processor's counter. All instructions have four
-//! bytes, so it can be found in the code sections of a file, and replaced with an undefined one in the program's memory.
+//! bytes, so it can be found in the code sections of a file, and replaced with an undefined one in the program's
+//! memory.
 
 use crate::memory::Mapping;
 use crate::raw::Address;

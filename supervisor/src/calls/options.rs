@@ -1,5 +1,6 @@
-//! The options of TCP sockets. A Unix socket has most of those at the level SOL_SOCKET. The supervisor keeps the others.
-//! It applies them to a real TCP socket that is never used, so that the kernel checks them and knows their defaults.
+//! The options of TCP sockets. A Unix socket has most of those at the level SOL_SOCKET. The supervisor keeps the
+//! others. It applies them to a real TCP socket that is never used, so that the kernel checks them and knows their
+//! defaults.
 
 use super::call::SizedResult;
 use super::outcome::{Failed, Handled, Outcome};

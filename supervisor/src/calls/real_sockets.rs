@@ -1,5 +1,6 @@
-//! The sockets that are what they seem: those for UDP, Unix sockets, and TCP sockets to a server outside. The supervisor
-//! translates the UDP ports of the containers, and keeps an isolated run from reaching anything that it has not bound.
+//! The sockets that are what they seem: those for UDP, Unix sockets, and TCP sockets to a server outside. The
+//! supervisor translates the UDP ports of the containers, and keeps an isolated run from reaching anything that it has
+//! not bound.
 
 use super::addresses::{Named, PORT_OFFSET};
 use super::call::{Buffers, Direction, GivenAddress, MessageHeader, SizedResult, SocketCall, Transfer};

@@ -34,12 +34,7 @@ pub fn first_difference(traces: [&Path; 2]) -> io::Result<Option<Difference>> {
         }
         let [Some(one), Some(other)] = texts.map(|text| Line::from_file(&text)) else { break };
         if (one.at, one.thread, &one.event) != (other.at, other.thread, &other.event) {
-            let varying = varying.into_iter().map(|[earlier, _]| earlier.event).collect();
-            return Ok(Some(Difference {
-                container: one.container,
-                description: describe(&one, &other),
-                varying,
-            }));
+            return Ok(Some(Difference::of([one, other], varying)));
         }
         let is_new = varying.iter().all(|[earlier, _]| earlier.event != one.event);
         if one.varying != other.varying && is_new {
@@ -51,9 +46,15 @@ pub fn first_difference(traces: [&Path; 2]) -> io::Result<Option<Difference>> {
         }
     }
     // What a program sends to the owner may be all that differs.
-    let Some([one, other]) = varying.pop() else { return Ok(None) };
-    let varying = varying.into_iter().map(|[earlier, _]| earlier.event).collect();
-    Ok(Some(Difference { container: one.container, description: describe(&one, &other), varying }))
+    let last = varying.pop();
+    Ok(last.map(|lines| Difference::of(lines, varying)))
+}
+
+impl Difference {
+    fn of([one, other]: [Line; 2], varying: Vec<[Line; 2]>) -> Difference {
+        let varying = varying.into_iter().map(|[earlier, _]| earlier.event).collect();
+        Difference { container: one.container, description: describe(&one, &other), varying }
+    }
 }
 
 fn describe(one: &Line, other: &Line) -> String {

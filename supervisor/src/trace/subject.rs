@@ -91,7 +91,8 @@ impl Supervisor {
             Kind::Socket { inode, .. } => {
                 match self.network.sockets.get(inode).and_then(|socket| socket.link()) {
                     Some(link) => {
-                        // With TLS or SCRAM, the owner sends real random bytes, and the program's answers depend on them.
+                        // With TLS or SCRAM, the owner sends real random bytes, and the program's answers depend on
+                        // them.
                         if self.network.connections.leads_to_owner(link.connection) {
                             subject.content = Content::Varies;
                         }

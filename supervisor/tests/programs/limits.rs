@@ -81,9 +81,12 @@ fn a_thread_that_polls_a_file_or_a_socket_lets_the_clock_advance() {
         client, server = pair()
         for poll in lambda: os.stat('/'), lambda: code_of(client.recv, 1, socket.MSG_DONTWAIT), lambda: select.select([], [client], []):
             done = []; thread(lambda: (sleep(2), done.append(1)))
-            while not done: poll()
-        print(round(time.monotonic() - began))";
-    assert_eq!(once(CONFIG, &python(code)).0, "6");
+            calls = 0
+            while not done: poll(); calls += 1
+            print(calls < 100_000)";
+    // Under emulation, the calls on the file use so much CPU time that they count as spinning too.
+    let mut run = Run::start(CONFIG, &python(code));
+    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "True; True; True"));
 }
 
 #[test]

@@ -158,7 +158,7 @@ fn the_cpu_time_of_a_program_is_counted_as_that_of_a_child() {
     };
     // Page faults are added up with the CPU time, and can be predicted.
     let before = faults_of_children();
-    let code = "import mmap\nfor _ in range(20000): mmap.mmap(-1, 4096)[0] = 1; sleep(1)";
+    let code = "import mmap\nfor _ in range(20000): mmap.mmap(-1, 4096)[0] = 1; sleep(0.1)";
     crate::once(crate::CONFIG, &crate::python(code));
     assert!(faults_of_children() - before >= 20_000);
 }

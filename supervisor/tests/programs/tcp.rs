@@ -1,4 +1,5 @@
-//! What a TCP socket on loopback does on Linux, and a Unix socket does not. Each program also runs without a supervisor.
+//! What a TCP socket on loopback does on Linux, and a Unix socket does not. Each program also runs without a
+//! supervisor.
 
 use crate::*;
 
