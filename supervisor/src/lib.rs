@@ -108,6 +108,10 @@ pub struct Command {
     pub output: File,
     /// The container, in which no other group may be running.
     pub container: ContainerId,
+    /// The working directory, unless it is that of this process.
+    pub directory: Option<PathBuf>,
+    /// Whether its connections to the ports of [`Supervisor::relay`] lead through the supervisor's owner.
+    pub is_relayed: bool,
 }
 
 /// How a process has ended.
@@ -130,6 +134,16 @@ pub enum Event {
         port: u16,
         /// The group of the process.
         group: GroupId,
+    },
+    /// A process has connected to another container's socket at a port of [`Supervisor::relay`]. The owner has a
+    /// connection with each of the two, and nothing passes between them unless it does that.
+    Relayed {
+        /// The port.
+        port: u16,
+        /// The connection with the process that has connected, and its group.
+        client: (ConnectionId, GroupId),
+        /// The connection with the process that listens, and its group.
+        server: (ConnectionId, GroupId),
     },
     /// These bytes have arrived on a connection.
     Received(ConnectionId, Vec<u8>),
@@ -261,6 +275,8 @@ pub fn check() -> io::Result<()> {
             environment: BTreeMap::new(),
             output: File::create("/dev/null")?,
             container: ContainerId(0),
+            directory: None,
+            is_relayed: false,
         })?;
         match supervisor.run(1_000_000) {
             Some(event) if event == Event::Exited(group, Exit::Code(0)) => Ok(()),

@@ -116,6 +116,9 @@ fn command_steps(command: &Command, filter: &seccompiler::BpfProgram) -> io::Res
         (Step::UnblockSignals, OnFailure::Continue),
         (Step::FixAddresses, OnFailure::Report),
     ];
+    if let Some(directory) = &command.directory {
+        steps.push((Step::ChangeDirectory(c_path(directory)), OnFailure::End("its working directory")));
+    }
     if let Some([option, value]) = arch::TRAP_COUNTER {
         steps.push((Step::Control { option, value }, OnFailure::End("a trap for the cycle counter")));
     }
@@ -177,6 +180,7 @@ impl Supervisor {
             if self.config.has_stalls { self.now + stalls::group_interval(&mut timing) } else { NEVER };
         let group = Group {
             container,
+            is_relayed: command.is_relayed,
             first: Some(process),
             exit: None,
             init,

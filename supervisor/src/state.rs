@@ -56,6 +56,7 @@ impl CpuTime {
 
 pub struct Group {
     pub container: ContainerId,
+    pub is_relayed: bool,
     /// The process that was started, unless the group is being killed.
     pub first: Option<ProcessId>,
     /// How that process has ended.

@@ -114,13 +114,17 @@ pub enum Command {
     Replay(Replay),
     /// Show the bug catalogue: the Kafka bugs that trials find, and failures without a known cause.
     Museum(Museum),
-    /// Print the JSON Schema of scenario files, which editors use for completion and validation.
+    /// Print the JSON Schema of scenario files or system files, which editors use for completion and validation.
     #[command(after_help = "Example:
   trial schema > scenario.schema.json
 
 A scenario file refers to the schema by a relative path in its first line: `\"$schema\": \
 \"./scenario.schema.json\"`. `trial new` writes both files.")]
-    Schema,
+    Schema {
+        /// Print the schema of the files for `trial test --system`.
+        #[arg(long)]
+        system: bool,
+    },
     /// Create a scenario file with your cluster and a common incident.
     New(Box<New>),
     /// Show help for a command, or list the steps, conditions or settings of scenario files.

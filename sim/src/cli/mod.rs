@@ -36,6 +36,7 @@ mod replay;
 mod report;
 mod reproduce;
 mod run;
+mod samples;
 mod security;
 mod seeds;
 mod serve;
@@ -45,12 +46,14 @@ mod shrink;
 mod sum;
 mod summary;
 mod sweep;
+mod system;
 mod tables;
 pub(crate) mod test;
 mod timings;
 mod upgrade;
 mod view;
 mod why;
+mod yaml;
 
 use args::{Arguments, Command};
 use clap::{CommandFactory, Parser};
@@ -110,8 +113,8 @@ pub fn main() -> ExitCode {
         Command::Follow(follow) => follow::follow(follow, &mut out),
         Command::Report(arguments) => report::report(arguments, &mut out),
         Command::Perf(perf) => perf::perf(perf, &mut out),
-        Command::Schema => {
-            out.text(&simulator::scenarios::file::schema());
+        Command::Schema { system } => {
+            out.text(&if *system { system::schema() } else { simulator::scenarios::file::schema() });
             Ok(Outcome::AsExpected)
         }
         Command::Course(course) => course::course(course, &mut out),

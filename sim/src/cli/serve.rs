@@ -7,8 +7,10 @@ use super::options::{self, Settings, Which};
 use super::out::Out;
 use super::security::{SecurityOptions, command_words};
 use super::served::{Cluster, DATE_IN_REAL_TIME, without_secret};
+use super::system::read_schema;
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
+use crate::gateway::system::Registry;
 use crate::harness::checks::Verdict;
 use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::history::ClusterHistory;
@@ -41,7 +43,7 @@ use std::path::PathBuf;
 The first two lines of output are bootstrap.servers=… and control=…, the address of the HTTP API for faults and results.
 Without a command, the server runs until Ctrl-C, SIGTERM or SIGHUP. At its end it prints the verdict.
 A command receives the signal, and the cluster serves until the command has ended. A second signal ends both at once.
-A command finds the addresses in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS and TRIAL_CONTROL.
+A command finds the addresses in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS, TRIAL_CONTROL and SCHEMA_REGISTRY_URL.
 With --user or --tls, it also gets KAFKA_SECURITY_PROTOCOL, and variables that begin with KAFKA_SASL_ or KAFKA_SSL_.
 Exit codes: 0 the command and the verdict are ok, 1 one of them failed, 2 bad input, 130 the command was interrupted."
 )]
@@ -98,6 +100,12 @@ pub struct Serve {
     /// Run this many copies of the command as a service, which is restarted and which faults can kill or pause.
     #[arg(long, value_name = "N", requires = "command", allow_negative_numbers = true, value_parser = instances)]
     pub instances: Option<u16>,
+    /// Also serve a Schema Registry on this port, or with 0 on any free one. It checks no compatibility.
+    #[arg(long, value_name = "PORT", allow_negative_numbers = true, value_parser = port)]
+    pub registry: Option<u16>,
+    /// Register the schema in a .avsc, .proto or .json file. The schemas get the ids 1, 2 and so on. Can be repeated.
+    #[arg(long, value_name = "SUBJECT=FILE", requires = "registry", value_parser = subject_and_file)]
+    pub schema: Vec<(String, PathBuf)>,
     /// SASL and TLS.
     #[command(flatten)]
     pub security: SecurityOptions,
@@ -120,6 +128,12 @@ pub fn instances(text: &str) -> Result<u16, String> {
 
 pub fn memory(text: &str) -> Result<u64, String> {
     options::whole(text, 64..=1 << 24)
+}
+
+fn subject_and_file(text: &str) -> Result<(String, PathBuf), String> {
+    let parts = text.split_once('=').filter(|(subject, file)| !subject.is_empty() && !file.is_empty());
+    let (subject, file) = parts.ok_or("expected SUBJECT=FILE, as in orders-value=order.avsc")?;
+    Ok((subject.to_owned(), file.into()))
 }
 
 fn record_limit(text: &str) -> Result<u64, String> {
@@ -160,6 +174,10 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
     out.warnings(chaos.warning().as_slice());
     let faults = Generator::new(&chaos, &setup, &ready, Clock::Real)?;
     let repeat = faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
+    let mut registry = Registry::default();
+    for (subject, path) in &arguments.schema {
+        registry.register(subject, read_schema(path)?);
+    }
     let serving = Serving {
         setup,
         ready: &ready,
@@ -167,6 +185,7 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
         security: &security,
         command: &arguments.command,
         faults,
+        registry: arguments.registry.map(|port| (port, registry)),
         memory: arguments.memory << 20,
         record: arguments.record.clone(),
         record_limit: arguments.record_limit << 20,
@@ -179,6 +198,9 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
                 addresses.bootstrap(),
                 addresses.control
             ));
+            if let Some(url) = &addresses.registry {
+                out.line(&format!("schema.registry.url={url}"));
+            }
             if let Some(line) = &repeat {
                 out.line(&format!("repeat these faults with: {line}"));
             }

@@ -1,6 +1,7 @@
 //! What the gateway reports.
 
 use super::control::{Call, Caller};
+use super::system::{Passing, Stubbed};
 use crate::host::{ConnectionId, ProcessEvent, ProcessId, Stop};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
@@ -32,12 +33,17 @@ pub(crate) enum Message {
         refusal: Option<String>,
     },
     Control(Call, Caller),
+    /// Bytes between two parts of the system wait for [`super::system::Relay::decide`].
+    Passing(Passing),
+    Stubbed(Stubbed),
+    /// A stub or a registry has got a request that it cannot answer as the user may expect.
+    Warning(String),
     Process(ProcessId, ProcessEvent),
     Stop(Stop),
 }
 
 impl Message {
-    /// Returns whether the message is about a connection to a broker or the process that has it.
+    /// Returns whether the message is about a program or one of its connections.
     pub fn is_of_client(&self) -> bool {
         !matches!(self, Message::Control(..) | Message::Stop(_))
     }

@@ -1,15 +1,18 @@
-//! The protocols between a host's bytes and a cluster: the brokers' frames with TLS and SASL, and the control API.
+//! The protocols between a host's bytes and a cluster: the brokers' frames with TLS and SASL, the control API, and the
+//! ports of the user's system.
 //!
 //! This part does no I/O of its own, so the same code serves real time and virtual time.
 
 mod brokers;
 mod connection;
 pub(crate) mod control;
+mod http;
 mod message;
 mod ports;
 mod router;
 pub(crate) mod security;
+pub(crate) mod system;
 
 pub(crate) use message::Message;
-pub(crate) use ports::{Addresses, Listen};
+pub(crate) use ports::{Addresses, Listen, is_virtual_port_of_cluster};
 pub(crate) use router::Gateway;

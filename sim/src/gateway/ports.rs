@@ -11,6 +11,12 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 const VIRTUAL_FIRST_PORT: u16 = 9092;
 const VIRTUAL_CONTROL_PORT: u16 = 9089;
 
+/// Returns whether a port is that of the control API or of one of the brokers, in virtual time.
+pub(crate) fn is_virtual_port_of_cluster(port: u16, brokers: usize) -> bool {
+    let is_of_broker = port.checked_sub(VIRTUAL_FIRST_PORT).is_some_and(|index| usize::from(index) < brokers);
+    is_of_broker || port == VIRTUAL_CONTROL_PORT
+}
+
 /// Where a gateway listens. The default is any free ports on loopback.
 #[derive(Clone, Debug)]
 pub(crate) struct Listen {
@@ -52,6 +58,8 @@ pub(crate) struct Addresses {
     /// The URL of the control API.
     pub control: String,
     pub token: Option<String>,
+    /// The URL of the Schema Registry, if Trial serves one.
+    pub registry: Option<String>,
 }
 
 impl Addresses {
@@ -83,6 +91,8 @@ pub(super) struct Ports {
     brokers: BTreeMap<SocketAddr, BrokerId>,
     /// The brokers that refuse connections.
     refusing: BTreeSet<BrokerId>,
+    /// The host in the URLs of the HTTP servers.
+    own_host: String,
 }
 
 impl Ports {
@@ -108,8 +118,12 @@ impl Ports {
         }
         let own_host = if listen.ip.is_unspecified() { listen.host() } else { listen.ip.to_string() };
         let control = format!("http://{}", with_port(&own_host, open(brokers.len())?.port()));
-        let public = Addresses { brokers: advertised, control, token: listen.token.clone() };
-        Ok(Ports { public, brokers: by_address, refusing: BTreeSet::new() })
+        let public = Addresses { brokers: advertised, control, token: listen.token.clone(), registry: None };
+        Ok(Ports { public, brokers: by_address, refusing: BTreeSet::new(), own_host })
+    }
+
+    pub fn url_of(&self, port: u16) -> String {
+        format!("http://{}", with_port(&self.own_host, port))
     }
 
     /// Opens a further port on loopback for each broker.

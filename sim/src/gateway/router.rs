@@ -5,12 +5,14 @@ use super::control::{Access, Control};
 use super::message::Message;
 use super::ports::{Addresses, Listen, Ports};
 use super::security::Security;
+use super::system::{Relay, Served};
 use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
+use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 /// How often the gateway looks for connections whose client is too slow.
@@ -20,6 +22,7 @@ const TIMEOUT_INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) struct Gateway<'a> {
     pub host: &'a mut dyn Host,
     pub security: &'a Security,
+    pub relay: Relay,
     ports: Ports,
     brokers: Brokers,
     control: Control,
@@ -41,6 +44,7 @@ impl<'a> Gateway<'a> {
     ) -> Result<Gateway<'a>, Problem> {
         Ok(Gateway {
             ports: Ports::open(host, brokers, listen)?,
+            relay: Relay::default(),
             brokers: Brokers::default(),
             control: Control::new(Access { advertised: listen.host(), token: listen.token.clone() }, host),
             messages: VecDeque::new(),
@@ -52,6 +56,30 @@ impl<'a> Gateway<'a> {
 
     pub fn addresses(&self) -> &Addresses {
         &self.ports.public
+    }
+
+    /// Serves a stub or a registry on an address. The programs learn the URL of the first registry.
+    ///
+    /// # Errors
+    /// If the port cannot be bound.
+    pub fn serve(&mut self, name: PartName, address: SocketAddr, served: Served) -> std::io::Result<()> {
+        let address = self.host.listen(address)?;
+        if matches!(served, Served::Registry(_)) {
+            let url = self.ports.url_of(address.port());
+            self.ports.public.registry.get_or_insert(url);
+        }
+        self.relay.add(name, address, Some(served));
+        Ok(())
+    }
+
+    /// Makes a port on which a program will listen a part of the run.
+    ///
+    /// # Errors
+    /// If a server of the machine has the port.
+    pub fn declare(&mut self, name: PartName, port: u16) -> std::io::Result<()> {
+        self.host.declare(port)?;
+        self.relay.add(name, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), None);
+        Ok(())
     }
 
     /// Opens a further port on loopback for each broker, by which one program's connections can be recognized.
@@ -101,6 +129,7 @@ impl<'a> Gateway<'a> {
             self.messages.push_back(Message::Control(call, caller));
         }
         self.brokers.proceed(self.host, &mut self.messages);
+        self.messages.append(&mut self.relay.messages);
     }
 
     /// Answers the oldest unanswered frame of a connection. The response to `acks=0` has no pieces.
@@ -127,6 +156,9 @@ impl<'a> Gateway<'a> {
             Event::Connected { connection, address, process } => {
                 self.on_connected(connection, address, process)
             }
+            Event::Relayed { port, client, server } => self.relay.join(port, client, server, self.host),
+            Event::Received(id, bytes) if self.relay.has(id) => self.relay.receive(id, bytes, self.host),
+            Event::InputEnded(id) if self.relay.has(id) => self.relay.end_input(id, self.host),
             Event::Received(id, bytes) if self.brokers.has(id) => {
                 self.brokers.receive(id, &bytes, self.host, &mut self.messages);
             }
@@ -143,6 +175,9 @@ impl<'a> Gateway<'a> {
     }
 
     fn on_connected(&mut self, connection: ConnectionId, address: SocketAddr, process: Option<ProcessId>) {
+        if self.relay.serves(address.port()) {
+            return self.relay.accept(address.port(), connection, process, self.host);
+        }
         let Some(broker) = self.ports.broker_at(address) else {
             return self.control.open(connection, self.host);
         };

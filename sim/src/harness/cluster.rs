@@ -1,6 +1,7 @@
 //! What the harness needs of a cluster: it takes inputs, lets time pass on request, gives outputs, and can be examined.
 
 use super::history::baseline::Baseline;
+use super::history::system::{CommandFailure, Item};
 use super::history::{Ending, Observations, Positions, ServiceHistory};
 use super::plan::ServicePlan;
 use crate::gateway::control::{Caller, Query};
@@ -15,9 +16,11 @@ use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::base::nodes::Status;
+use simulator::base::part_name::PartName;
 use simulator::simulation::client_timeouts::ClientTimeouts;
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::{Change, Exit, InstanceId};
+use simulator::simulation::system::{ExchangeFault, Stage, SystemOrder, Transfer};
 use std::sync::Arc;
 
 pub(crate) use simulator::scenarios::run::live::{ListError, Steps};
@@ -122,6 +125,8 @@ pub(crate) struct Activity<'a> {
     pub disturbed_messages: u64,
     /// Whether a fault still waits for its first request or response.
     pub has_waiting_fault: bool,
+    /// The time by which all outages and delays of a system's servers so far will have ended.
+    pub server_faults_end: Time,
 }
 
 /// The settings of a topic that decide which errors a Produce request can get.
@@ -210,21 +215,44 @@ pub(crate) enum Output {
     /// A real client has sent a request.
     Requested(Requested),
     /// The response to the oldest unanswered frame of a connection, in pieces. It has no pieces for `acks=0`.
-    Response { connection: u64, pieces: Vec<Bytes> },
+    Response {
+        connection: u64,
+        pieces: Vec<Bytes>,
+    },
     /// The broker's answer to the oldest unanswered frame of a connection, which is an [`Input::Login`].
-    Login { connection: u64, outcome: Result<Progress, ApiError> },
+    Login {
+        connection: u64,
+        outcome: Result<Progress, ApiError>,
+    },
     /// The server must close a connection. `refusal` says why its frame was refused, and is `None` after a fault.
-    Close { connection: u64, refusal: Option<String> },
+    Close {
+        connection: u64,
+        refusal: Option<String>,
+    },
     /// Whether a broker's port accepts connections from now on.
-    Listening { broker: BrokerId, accepts: bool },
+    Listening {
+        broker: BrokerId,
+        accepts: bool,
+    },
     /// A `skip` step has begun. Virtual time must pass at once until `until`.
-    Skipping { until: Time },
+    Skipping {
+        until: Time,
+    },
     /// A list of steps has ended, with warnings if it succeeded.
-    StepsDone { id: u64, outcome: Result<Vec<String>, ListError> },
+    StepsDone {
+        id: u64,
+        outcome: Result<Vec<String>, ListError>,
+    },
     /// An application's report was accepted, or was invalid.
     Reported(Result<(), String>),
     /// The server must start or signal an instance of the user's service.
     Order(InstanceId, Order),
+    System(SystemOrder),
+    /// What happens to the bytes of the last [`SystemEvent::Transfer`].
+    Decided {
+        connection: u64,
+        fault: Option<ExchangeFault>,
+    },
     /// Something that the user must know, such as that a client uses the wrong protocol.
     Warning(String),
 }
@@ -262,6 +290,39 @@ pub(crate) enum ServiceEvent {
         expectation: String,
         part: Baseline,
     },
+    System(SystemEvent),
     /// The server waits for the service no longer, so that what is missing now counts.
     Ends(Ending),
+}
+
+/// What the server reports about the parts of a system besides its instances.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum SystemEvent {
+    Reached(Stage),
+    /// These bytes wait for an [`Output::Decided`].
+    Transfer(Transfer),
+    /// The command of a feed has started for an id.
+    Calls {
+        feed: PartName,
+        id: Box<str>,
+    },
+    /// That command has ended.
+    Called {
+        feed: PartName,
+        id: Box<str>,
+        failure: Option<CommandFailure>,
+    },
+    /// The command of a store has printed other lines than the last time.
+    Stored {
+        store: PartName,
+        lines: Vec<Item>,
+    },
+    Stubbed {
+        stub: PartName,
+        request: Item,
+    },
+    Checked {
+        failure: Option<CommandFailure>,
+    },
 }

@@ -2,7 +2,8 @@
 //!
 //! A [`run`] turns a [`plan`], a schedule of [`faults`] and a seed into a [`history`]. [`checks`] and [`explain`] read
 //! only that history, and [`search`] runs many seeds. [`serve`] has the one run of `trial serve`. The [`server`] has
-//! the loop of a run. It reaches the cluster through the trait in [`cluster`], which [`simulated`] implements.
+//! the loop of a run. It reaches the cluster through the trait in [`cluster`], which [`simulated`] implements. The
+//! parts of a [`system`] besides its services take their turns in that loop.
 
 pub(crate) mod checks;
 mod cluster;
@@ -17,3 +18,4 @@ pub(crate) mod search;
 pub(crate) mod serve;
 pub(crate) mod server;
 pub(crate) mod simulated;
+mod system;

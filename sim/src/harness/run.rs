@@ -1,11 +1,12 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
-use super::faults::{Generator, Schedule};
-use super::history::History;
+use super::faults::{Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
+use super::history::{Ending, History};
 use super::plan::{Plan, brokers_of};
-use super::processes::{Output, Program};
+use super::processes::{Output, Program, Template};
 use super::server::{self, Event, Options, Stopped};
+use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
@@ -30,6 +31,35 @@ pub(crate) enum Calls {
     Untraced,
 }
 
+/// What the runs of a search have from those before its seeds.
+#[derive(Default)]
+pub(crate) struct Groundwork {
+    pub template: Option<Template>,
+    pub baselines: Baselines,
+}
+
+/// Runs the entries of `with` that run once for all seeds, if there are any. Returns `None` if one fails, because each
+/// seed then runs it, and reports that.
+///
+/// # Errors
+/// If the cluster or a shell does not start.
+pub(crate) fn prepare(plan: &Plan, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Template>, Problem> {
+    if plan.system.entries_until_once() == 0 {
+        return Ok(None);
+    }
+    let schedule = Schedule::without_faults(Timing::Usual);
+    let ran =
+        run_scope(plan, &schedule, 0, &Groundwork::default(), Calls::Untraced, Scope::Once, is_cancelled)?;
+    let is_done = |run: &Run| {
+        run.history.clusters[0].service.as_ref().is_some_and(|it| it.ending == Some(Ending::Done))
+    };
+    let template =
+        ran.filter(is_done).map(|run| Template::take(run.program.data(), Program::PREFIX)).transpose();
+    template.map_err(|error| {
+        Problem::new(format!("the result of the commands with `once` cannot be kept: {error}"))
+    })
+}
+
 /// Returns `None` if the run was cancelled.
 ///
 /// # Errors
@@ -38,20 +68,37 @@ pub(crate) fn run(
     plan: &Plan,
     schedule: &Schedule,
     seed: u64,
-    baselines: &Baselines,
+    groundwork: &Groundwork,
     calls: Calls,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Option<Run>, Problem> {
+    let mut run = run_scope(plan, schedule, seed, groundwork, calls, Scope::Whole, is_cancelled)?;
+    if let Some(run) = &mut run {
+        run.program.remove_data();
+    }
+    Ok(run)
+}
+
+fn run_scope(
+    plan: &Plan,
+    schedule: &Schedule,
+    seed: u64,
+    groundwork: &Groundwork,
+    calls: Calls,
+    scope: Scope,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Run>, Problem> {
     let setup = schedule.setup(plan, seed)?;
     let ready = setup.validate()?;
-    let mut program = Program::new(&plan.command, seed, Output::Captured)?;
+    let program = Program::new(&plan.system, groundwork.template.as_ref(), seed, Output::Captured)?;
     let added_settings = schedule.added_settings(plan)?;
     let options = Options {
         memory: plan.memory,
         record: Some(program.session_file()),
         record_limit: LARGEST_SESSION,
         program: Some(&program),
-        baselines,
+        scope,
+        baselines: &groundwork.baselines,
         faults: Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?,
         is_cancelled,
     };
@@ -63,7 +110,8 @@ pub(crate) fn run(
         Event::Ended { history, .. } => clusters.push(*history),
     };
     let mut host = start_host(plan, schedule, seed, &program, calls, is_cancelled)?;
-    let gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
+    let mut gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
+    open_ports(&plan.system, &mut gateway)?;
     if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
         return Ok(None);
     }
@@ -71,7 +119,6 @@ pub(crate) fn run(
     let caveats = host.caveats();
     // This kills the remaining processes, which could otherwise still write to the files.
     drop(host);
-    program.remove_data();
     program.hide_passwords(&plan.security.users)?;
     let history =
         History { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };

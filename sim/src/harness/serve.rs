@@ -2,17 +2,22 @@
 
 use super::faults::Generator;
 use super::history::baseline::Baselines;
+use super::plan::system::System;
 use super::plan::{ServicePlan, Setup, brokers_of};
 use super::processes::{Output, Program, command_for};
 use super::server::{self, Event, Options, Stopped};
+use super::system::Scope;
 use crate::gateway::security::Security;
+use crate::gateway::system::{Registry, Served};
 use crate::gateway::{Gateway, Listen};
 use crate::host::foreground::Foreground;
 use crate::host::real::RealHost;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
 use std::ffi::OsString;
+use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// What `trial serve` runs.
 pub(crate) struct Serving<'a> {
@@ -24,6 +29,8 @@ pub(crate) struct Serving<'a> {
     /// The program and its arguments. It is empty if the server only waits for clients.
     pub command: &'a [OsString],
     pub faults: Option<Generator>,
+    /// A Schema Registry, with its port.
+    pub registry: Option<(u16, Registry)>,
     /// The resident memory, in bytes, at which new records and partitions are refused.
     pub memory: u64,
     /// The file to which the session is written.
@@ -38,7 +45,16 @@ impl Serving<'_> {
     pub fn run(self, report: &mut dyn FnMut(Event<'_>)) -> Result<Stopped, Problem> {
         let has_command = !self.command.is_empty();
         let program = match ServicePlan::of(self.ready) {
-            Some(_) if has_command => Some(Program::new(self.command, self.setup.seed, Output::Shared)?),
+            Some(service) if service.is_system() => {
+                return Err(Problem::new("the scenario is about a system")
+                    .help("use `trial test FILE --system SYSTEM`"));
+            }
+            Some(_) if has_command => Some(Program::new(
+                &Arc::new(System::of_command(self.command)),
+                None,
+                self.setup.seed,
+                Output::Shared,
+            )?),
             Some(_) => {
                 let problem = Problem::new("the scenario's `service` step needs a command");
                 return Err(problem.help("give it after `--`"));
@@ -50,6 +66,7 @@ impl Serving<'_> {
             record: self.record,
             record_limit: self.record_limit,
             program: program.as_ref(),
+            scope: Scope::Whole,
             baselines: &Baselines::new(),
             faults: self.faults,
             is_cancelled: &|| false,
@@ -58,7 +75,16 @@ impl Serving<'_> {
             RealHost::new().map_err(|error| Problem::new(format!("the server cannot start: {error}")))?;
         let mut foreground = Foreground::new(host.mailbox())
             .map_err(|error| Problem::new(format!("signals cannot be handled: {error}")))?;
-        let gateway = Gateway::open(&mut host, &brokers_of(self.ready), &self.listen, self.security)?;
+        let mut gateway = Gateway::open(&mut host, &brokers_of(self.ready), &self.listen, self.security)?;
+        if let Some((port, registry)) = self.registry {
+            let address = SocketAddr::new(self.listen.ip, port);
+            gateway
+                .serve("registry".parse().expect("the name is valid"), address, Served::Registry(registry))
+                .map_err(|error| {
+                    Problem::new(format!("cannot listen on {address}: {error}"))
+                        .help("choose another port for `--registry`")
+                })?;
+        }
         server::serve(gateway, self.setup, self.ready, &options, &mut |event| {
             let command = match &event {
                 Event::Ready(addresses) if has_command && program.is_none() => {

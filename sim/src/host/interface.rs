@@ -88,6 +88,14 @@ pub(crate) struct CallDifference {
     pub varying: Vec<String>,
 }
 
+/// Where a command runs in virtual time. Each container has its own ports and temporary files.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Container {
+    pub number: u32,
+    /// Whether its connections to declared ports are reported as [`Event::Relayed`].
+    pub is_relayed: bool,
+}
+
 /// A signal for a process and all its descendants.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Signal {
@@ -116,6 +124,13 @@ pub(crate) enum Event {
         connection: ConnectionId,
         address: SocketAddr,
         process: Option<ProcessId>,
+    },
+    /// A program has connected to another at a port of [`Host::declare`]. The host has a connection with each of the
+    /// two, and nothing passes between them by itself.
+    Relayed {
+        port: u16,
+        client: (ConnectionId, ProcessId),
+        server: (ConnectionId, ProcessId),
     },
     Received(ConnectionId, Bytes),
     /// The program has closed a connection, at least for sending.
@@ -192,9 +207,33 @@ pub(crate) trait Host {
     /// Closes a connection when the program has taken all that was sent.
     fn close_when_sent(&mut self, connection: ConnectionId);
 
-    /// Starts a command. Without a file for its `output`, it shares that of this process, which needs real time. In
-    /// virtual time, each `container` has its own ports and temporary files.
-    fn spawn(&mut self, command: Command, output: Option<File>, container: u32) -> io::Result<ProcessId>;
+    /// Makes a port on which the programs will listen a part of the run, so that it leads to no server of the machine.
+    ///
+    /// # Errors
+    /// In real time, if the port is in use.
+    fn declare(&mut self, port: u16) -> io::Result<()>;
+
+    /// Returns whether a process listens on a declared port. In real time, that of any process counts.
+    fn is_listening(&self, process: ProcessId, port: u16) -> bool;
+
+    /// Sets whether a declared port accepts the connections of relayed containers. Only virtual time has those.
+    fn set_relaying(&mut self, _port: u16, _accepts: bool) {}
+
+    /// Ends the stream to a relayed program, which can still send.
+    fn end_output(&mut self, _: ConnectionId) {}
+
+    /// Returns whether a relayed program whose input has ended does not receive any more either.
+    fn is_closed(&self, _: ConnectionId) -> bool {
+        false
+    }
+
+    /// Starts a command. Without a file for its `output`, it shares that of this process, which needs real time.
+    fn spawn(
+        &mut self,
+        command: Command,
+        output: Option<File>,
+        container: Container,
+    ) -> io::Result<ProcessId>;
 
     /// Returns the path at which the programs see the temporary directory of their run, unless that is its real one.
     fn alias_of_directory(&self) -> Option<&Path> {
@@ -202,6 +241,9 @@ pub(crate) trait Host {
     }
 
     fn signal(&mut self, process: ProcessId, signal: Signal);
+
+    /// Returns whether the host knows of no end of a process so far.
+    fn is_running(&self, process: ProcessId) -> bool;
 
     /// Returns since when all threads of all programs wait without a timeout, if the host can tell.
     fn stuck_since(&self) -> Option<Duration> {

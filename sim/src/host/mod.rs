@@ -23,6 +23,6 @@ pub(crate) mod supervised;
 
 pub(crate) use date::Date;
 pub(crate) use interface::{
-    CallDifference, Caveat, Clock, Concern, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal,
-    Stop, VirtualTime, Warn,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
+    ProcessId, Signal, Stop, VirtualTime, Warn,
 };

@@ -3,8 +3,8 @@
 //! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
 
 use super::interface::{
-    CallDifference, Caveat, Clock, Concern, ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal,
-    Stop, VirtualTime, Warn,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
+    ProcessId, Signal, Stop, VirtualTime, Warn,
 };
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -108,6 +108,16 @@ impl SupervisedHost<'_> {
                 let address = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port);
                 Some(Event::Connected { connection: connection.0, address, process: Some(*process) })
             }
+            supervisor::Event::Relayed { port, client, server } => {
+                let ends = [client, server]
+                    .map(|(connection, group)| Some((connection.0, *self.running.get(&group)?)));
+                if let [Some(client), Some(server)] = ends {
+                    return Some(Event::Relayed { port, client, server });
+                }
+                self.supervisor.close(client.0);
+                self.supervisor.close(server.0);
+                None
+            }
             supervisor::Event::Received(connection, bytes) => {
                 Some(Event::Received(connection.0, bytes.into()))
             }
@@ -205,7 +215,33 @@ impl Host for SupervisedHost<'_> {
         self.supervisor.close_when_sent(supervisor::ConnectionId(connection));
     }
 
-    fn spawn(&mut self, command: Command, output: Option<File>, container: u32) -> io::Result<ProcessId> {
+    fn declare(&mut self, port: u16) -> io::Result<()> {
+        self.supervisor.relay(port, true);
+        Ok(())
+    }
+
+    fn is_listening(&self, process: ProcessId, port: u16) -> bool {
+        self.running.iter().any(|(group, own)| *own == process && self.supervisor.is_listening(*group, port))
+    }
+
+    fn set_relaying(&mut self, port: u16, accepts: bool) {
+        self.supervisor.relay(port, accepts);
+    }
+
+    fn end_output(&mut self, connection: ConnectionId) {
+        self.supervisor.finish(supervisor::ConnectionId(connection));
+    }
+
+    fn is_closed(&self, connection: ConnectionId) -> bool {
+        self.supervisor.is_closed(supervisor::ConnectionId(connection))
+    }
+
+    fn spawn(
+        &mut self,
+        command: Command,
+        output: Option<File>,
+        container: Container,
+    ) -> io::Result<ProcessId> {
         let mut environment = BTreeMap::new();
         environment
             .extend(std::env::vars_os().filter(|(name, _)| OF_THE_SHELL.iter().all(|own| name != own)));
@@ -219,7 +255,9 @@ impl Host for SupervisedHost<'_> {
             words: [command.get_program()].into_iter().chain(command.get_args()).map(Into::into).collect(),
             environment,
             output: output.expect("in virtual time, the output goes to a file"),
-            container: ContainerId(container),
+            container: ContainerId(container.number),
+            directory: command.get_current_dir().map(Path::to_owned),
+            is_relayed: container.is_relayed,
         })?;
         self.started += 1;
         let process = ProcessId(self.started);
@@ -244,6 +282,10 @@ impl Host for SupervisedHost<'_> {
             Signal::Terminate => self.supervisor.terminate(group),
             Signal::Pause | Signal::Resume => self.supervisor.set_paused(group, signal == Signal::Pause),
         }
+    }
+
+    fn is_running(&self, process: ProcessId) -> bool {
+        self.running.values().any(|own| *own == process)
     }
 
     fn stuck_since(&self) -> Option<Duration> {

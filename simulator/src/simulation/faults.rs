@@ -301,6 +301,7 @@ impl World {
     pub fn remove_message_rule(&mut self, rule: MessageRuleId) {
         let id = self.fault(Code::RemoveRule, NodeId::ZOOKEEPER, &[u64::from(rule.0)]);
         self.request_faults.remove(rule);
+        self.system.remove(rule);
         let now = self.nodes.now;
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         let (recorder, cause) = (&mut self.recorder, self.kernel.cause);

@@ -4,11 +4,13 @@
 use super::World;
 use super::instances::{Exit, InstanceId};
 use super::request_faults::Moment;
+use super::system::{ExchangeFault, Outage};
 use crate::base::facts::Side;
+use crate::base::part_name::PartName;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
 use kafka::messages::ApiKey;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
 /// Something that has happened to a client or an instance.
@@ -52,6 +54,17 @@ pub enum What {
     TimedOut {
         transactional_id: Arc<str>,
     },
+    /// A fault has hit an exchange with a server of the system.
+    Disturbed {
+        server: PartName,
+        fault: ExchangeFault,
+    },
+    /// A server of the system is unavailable for a time, from now on.
+    Unavailable {
+        server: PartName,
+        outage: Outage,
+        span: Micros,
+    },
 }
 
 impl What {
@@ -89,6 +102,13 @@ impl Incident {
             }
             What::TimedOut { transactional_id } => {
                 format!("the transaction of {who} TIMES OUT (transactional id {transactional_id})")
+            }
+            What::Disturbed { server, fault } => format!("{who} sends a request to {server}, {fault}"),
+            What::Unavailable { server, outage: Outage::Refusing, span } => {
+                format!("{server} CLOSES its connections, and refuses new ones for {} ms", span.millis())
+            }
+            What::Unavailable { server, outage: Outage::Killed, span } => {
+                format!("{server} is KILLED, and started again after {} ms", span.millis())
             }
         };
         match self.moment {

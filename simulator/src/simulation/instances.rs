@@ -10,9 +10,10 @@ use super::incidents::What;
 use super::request_faults::{ClientFault, Identity, Moment};
 use crate::base::facts::{EventId, Side};
 use crate::base::nodes::{INSTANCE_PREFIX, Status};
+use crate::base::part_name::PartName;
 use crate::engine::net::rules::Verdict;
 use crate::observers::trace::recorder::Known;
-use kafka::ids::{ConnectionId, NodeId, Offset, TopicPartition};
+use kafka::ids::{ConnectionId, NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
@@ -25,13 +26,71 @@ pub const MOST_INSTANCES: u16 = 64;
 /// The time after which an instance that has ended is started again, unless its fault says otherwise.
 pub const RESTART_DELAY: Micros = Micros(1_000_000);
 
-/// The number of an instance, counted from 1.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize, Serialize)]
-pub struct InstanceId(pub u16);
+/// One copy of a service.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(from = "StoredId", into = "StoredId")]
+pub struct InstanceId {
+    /// `None` for the command of a run without a system file.
+    pub service: Option<PartName>,
+    /// The number within the service, counted from 1.
+    pub number: u16,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(untagged)]
+enum StoredId {
+    OfCommand(u16),
+    OfService(PartName, u16),
+}
+
+impl From<StoredId> for InstanceId {
+    fn from(stored: StoredId) -> InstanceId {
+        match stored {
+            StoredId::OfCommand(number) => InstanceId::of_command(number),
+            StoredId::OfService(service, number) => InstanceId { service: Some(service), number },
+        }
+    }
+}
+
+impl From<InstanceId> for StoredId {
+    fn from(InstanceId { service, number }: InstanceId) -> StoredId {
+        service.map_or(StoredId::OfCommand(number), |service| StoredId::OfService(service, number))
+    }
+}
+
+impl InstanceId {
+    /// Returns an instance of a run without a system file.
+    pub const fn of_command(number: u16) -> InstanceId {
+        InstanceId { service: None, number }
+    }
+
+    /// Returns the name of the instance's service, which is `instance` without a system file.
+    pub fn kind(self) -> &'static str {
+        self.service.map_or("instance", PartName::text)
+    }
+
+    /// Returns the name in the column of a story.
+    pub fn node_name(self) -> String {
+        match self.service {
+            Some(service) => format!("{INSTANCE_PREFIX}{service}-{}", self.number),
+            None => format!("{INSTANCE_PREFIX}{}", self.number),
+        }
+    }
+}
 
 impl fmt::Display for InstanceId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "instance {}", self.0)
+        write!(f, "{} {}", self.kind(), self.number)
+    }
+}
+
+/// This text is a part of the hash of a fault that is aimed at an instance.
+impl fmt::Debug for InstanceId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.service {
+            Some(service) => write!(f, "InstanceId({service}, {})", self.number),
+            None => write!(f, "InstanceId({})", self.number),
+        }
     }
 }
 
@@ -111,7 +170,7 @@ enum State {
 struct Instance {
     node: NodeId,
     state: State,
-    /// Whether the current process has sent a request.
+    /// Whether the current process has sent a request to a broker or to a server of its system.
     has_connected: bool,
 }
 
@@ -131,7 +190,11 @@ pub struct Instances {
     changes: VecDeque<(InstanceId, Change)>,
     /// The latest request of a running instance to fetch each partition, with its offset.
     fetched: BTreeMap<TopicPartition, (InstanceId, Offset)>,
-    /// When an instance first sent a request.
+    /// The topics that any instance has ever asked to fetch.
+    fetched_topics: BTreeSet<Topic>,
+    /// The services that wait for requests on a port, and need not send any of their own.
+    pub(crate) listening: BTreeSet<PartName>,
+    /// When an instance first sent a request, or was found to listen.
     pub first_request: Option<Time>,
 }
 
@@ -153,10 +216,16 @@ impl Instances {
         self.all.iter().filter(|(_, one)| one.state == State::Running).map(|(id, _)| *id)
     }
 
-    /// Returns the instances, except for retired ones, whose current process has sent no request.
+    /// Returns the instances, except for retired ones, whose current process has not connected yet.
     pub fn unconnected(&self) -> impl Iterator<Item = InstanceId> {
         let all = self.all.iter().filter(|(_, one)| one.state != State::Retired && !one.has_connected);
         all.map(|(id, _)| *id)
+            .filter(|id| id.service.is_none_or(|service| !self.listening.contains(&service)))
+    }
+
+    /// Returns whether any instance has ever asked to fetch from a topic.
+    pub fn has_fetched(&self, topic: Topic) -> bool {
+        self.fetched_topics.contains(&topic)
     }
 
     /// Returns the offset from which a running instance has last asked to fetch a partition.
@@ -164,10 +233,19 @@ impl Instances {
         self.fetched.get(&partition).map(|(_, offset)| *offset)
     }
 
-    /// Returns the number that an added instance would get, unless there are too many.
-    pub fn next_free(&self) -> Option<InstanceId> {
+    /// Returns the id that an added instance of a service would get, unless there are too many.
+    pub fn next_free(&self, service: Option<PartName>) -> Option<InstanceId> {
         let is_free = |id: &InstanceId| self.all.get(id).is_none_or(|one| one.state == State::Retired);
-        (1..=MOST_INSTANCES).map(InstanceId).find(is_free)
+        (1..=MOST_INSTANCES).map(|number| InstanceId { service, number }).find(is_free)
+    }
+
+    /// Notes that an instance has sent a request to anybody.
+    pub(super) fn on_contact(&mut self, id: InstanceId, now: Time) {
+        self.first_request.get_or_insert(now);
+        // The last bytes of a process may arrive after its end.
+        if let Some(instance) = self.all.get_mut(&id).filter(|one| one.state != State::Down) {
+            instance.has_connected = true;
+        }
     }
 
     pub fn on_connected(&mut self, connection: ConnectionId, instance: InstanceId) {
@@ -181,14 +259,14 @@ impl Instances {
     /// Notes a request of a real client.
     pub(super) fn on_request(&mut self, connection: ConnectionId, request: &Request, now: Time) {
         let Some(id) = self.of_connection(connection) else { return };
-        self.first_request.get_or_insert(now);
-        self.all.entry(id).and_modify(|one| one.has_connected = true);
+        self.on_contact(id, now);
         for identity in Identity::all_in(request) {
             self.orphans.remove(&identity);
             self.owners.insert(identity, id);
         }
         for one in request.as_fetch().iter().flat_map(|fetch| &fetch.partitions) {
             self.fetched.insert(one.partition, (id, one.fetch_offset));
+            self.fetched_topics.insert(one.partition.topic);
         }
     }
 
@@ -225,16 +303,16 @@ fn timeout_of(identity: &Identity) -> ClientFault {
 }
 
 impl World {
-    /// Starts the first `count` instances.
-    pub(crate) fn start_instances(&mut self, count: u16) {
-        assert!(self.instances.is_empty(), "a run has one service");
-        for id in (1..=count).map(InstanceId) {
+    /// Starts the first instances.
+    pub(crate) fn start_instances(&mut self, ids: Vec<InstanceId>) {
+        assert!(self.instances.is_empty(), "a run has one `service` step");
+        for id in ids {
             self.add_instance(id, What::Started);
             self.instances.changes.push_back((id, Change::Started));
         }
     }
 
-    /// Applies a fault to a running instance. [`InstanceFault::Add`] ignores `id`.
+    /// Applies a fault to a running instance. [`InstanceFault::Add`] takes only the service of `id`.
     pub(crate) fn hit_instance(&mut self, mut id: InstanceId, fault: InstanceFault, moment: Option<Moment>) {
         match fault {
             InstanceFault::Kill { .. } => self.on_instance(id, What::Killed, moment),
@@ -246,7 +324,7 @@ impl World {
                 }
             }
             InstanceFault::Add { .. } => {
-                let Some(free) = self.instances.next_free() else { return };
+                let Some(free) = self.instances.next_free(id.service) else { return };
                 id = free;
                 self.add_instance(id, What::Added);
             }
@@ -291,7 +369,7 @@ impl World {
 
     fn add_instance(&mut self, id: InstanceId, what: What) {
         if !self.instances.all.contains_key(&id) {
-            let node = self.add_idle_node(&format!("{INSTANCE_PREFIX}{}", id.0));
+            let node = self.add_idle_node(&id.node_name());
             self.instances.all.insert(id, Instance { node, state: State::Retired, has_connected: false });
         }
         self.on_instance(id, what, None);

@@ -20,6 +20,7 @@ mod phases;
 pub(crate) mod request_faults;
 pub mod resets;
 mod step;
+pub mod system;
 mod timeline;
 mod to_files;
 
@@ -104,6 +105,9 @@ pub struct World {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub instances: instances::Instances,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub system: system::System,
     /// What has happened to clients and instances, oldest first.
     ///
     /// Internal: not covered by the compatibility promise.
@@ -194,6 +198,7 @@ impl World {
             instances: instances::Instances::default(),
             incidents: Vec::new(),
             client_timeouts: client_timeouts::ClientTimeouts::default(),
+            system: system::System::default(),
             log_changes: None,
             resets: 0,
             accounts: None,

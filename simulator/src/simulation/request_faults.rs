@@ -213,14 +213,16 @@ impl World {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn effects_on_messages(&self) -> Effects {
-        let of_requests = self.request_faults.effects();
-        let of_network = self.kernel.network.rules.effects();
-        Effects {
-            added: of_requests.added + of_network.added,
-            applied: of_requests.applied + of_network.applied,
-            waiting: of_requests.waiting + of_network.waiting,
-            messages: of_requests.messages + of_network.messages,
+        let mut sum = Effects::default();
+        for effects in
+            [self.request_faults.effects(), self.kernel.network.rules.effects(), self.system.effects()]
+        {
+            sum.added += effects.added;
+            sum.applied += effects.applied;
+            sum.waiting += effects.waiting;
+            sum.messages += effects.messages;
         }
+        sum
     }
 
     /// Returns the coordinator that can apply `fault` to `victim` now, and the command for it.

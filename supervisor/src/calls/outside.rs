@@ -74,8 +74,7 @@ impl Supervisor {
         let Kind::Socket { inode, .. } = self.descriptor(thread, fd)?.kind else { return Ok(()) };
         if self.network.replaced.contains_key(&inode)
             && let Ok(peer) = address.internet(thread.tracee)
-            && (self.network.owner_ports.contains_key(&peer.port()) || self.network.ports.knows(peer))
-            && is_of_this_machine(peer.ip())
+            && self.network.has(peer)
             && self.copied_descriptor(thread, fd)?.is_ready(libc::POLLHUP)
         {
             let (new, _) = self.replace_socket(thread, fd, inode, libc::AF_UNIX)?;

@@ -185,8 +185,7 @@ impl Supervisor {
         if peer.ip().is_unspecified() {
             peer.set_ip(loopback(peer.is_ipv6()));
         }
-        let is_of_run = self.network.owner_ports.contains_key(&peer.port()) || self.network.ports.knows(peer);
-        if !is_of_run || !is_of_this_machine(peer.ip()) {
+        if !self.network.has(peer) {
             return self.connect_outside(thread, fd, inode, peer);
         }
         let Some(link) = self.establish(thread, inode, &descriptor, peer)? else {
@@ -230,11 +229,19 @@ impl Supervisor {
                 return Ok(None);
             }
             let end = self.network.attach(socket)?;
-            let connection = self.network.connections.add_to_owner(end);
+            let connection = self.network.connections.add_to_owner(end, 0);
             self.events.push_back(Event::Connected { connection, port: peer.port(), group: thread.group });
             return Ok(Some(Link { connection, local, peer }));
         }
-        let Route::Listener { inode: listener, end } = self.network.ports.connect(thread.container, peer)?
+        let relay_accepts = self.network.relayed_ports.get(&peer.port()).copied().filter(|_| {
+            self.groups[&thread.group].is_relayed
+                && !self.network.ports.is_listening(thread.container, peer.port())
+        });
+        if relay_accepts == Some(false) {
+            return Ok(None);
+        }
+        let Route::Listener { inode: listener, container, end } =
+            self.network.ports.connect(thread.container, peer)?
         else {
             return Ok(None);
         };
@@ -246,7 +253,20 @@ impl Supervisor {
         // Without the client's end, the server must still find its connection in the backlog.
         let client = self.network.attach(socket);
         let has_failed = client.as_ref().err().copied();
-        let [connection, of_server] = self.network.connections.add_between(client.ok(), end, latency);
+        let server = self.groups.iter().find(|(_, group)| group.container == container).map(|(id, _)| *id);
+        let [connection, of_server] = match (client, relay_accepts.and(server)) {
+            (Ok(client), Some(server)) => {
+                let [of_client, of_server] =
+                    [client, end].map(|fd| self.network.connections.add_to_owner(fd, latency));
+                self.events.push_back(Event::Relayed {
+                    port: peer.port(),
+                    client: (of_client, thread.group),
+                    server: (of_server, server),
+                });
+                [of_client, of_server]
+            }
+            (client, _) => self.network.connections.add_between(client.ok(), end, latency),
+        };
         if let State::Listening { backlog, .. } = &mut self.network.socket(listener).state {
             backlog.push_back(Link { connection: of_server, local: peer, peer: local });
         }

@@ -29,11 +29,15 @@ pub struct ConnectionId(pub u64);
 enum Peer {
     Owner {
         is_reading: bool,
+        /// The time that the owner's bytes take.
+        latency: Time,
     },
     Program {
         end: ConnectionId,
         latency: Time,
     },
+    /// The owner has closed the connection, which the program is about to learn.
+    Closing,
     /// The peer has closed the connection.
     Gone,
 }
@@ -145,8 +149,8 @@ impl Connections {
         id
     }
 
-    pub fn add_to_owner(&mut self, fd: Fd) -> ConnectionId {
-        self.add(fd, Peer::Owner { is_reading: true })
+    pub fn add_to_owner(&mut self, fd: Fd, latency: Time) -> ConnectionId {
+        self.add(fd, Peer::Owner { is_reading: true, latency })
     }
 
     /// Joins two programs, and returns the numbers of the client's and the server's end. Without the `client`, the
@@ -198,18 +202,37 @@ impl Connections {
         self.ends.get_mut(&id).filter(|end| matches!(end.peer, Peer::Owner { .. }))
     }
 
-    pub fn send_from_owner<'a>(&mut self, id: ConnectionId, pieces: impl IntoIterator<Item = &'a [u8]>) {
-        let Some(end) = self.end_of_owner(id) else { return };
-        for piece in pieces {
-            end.unsent.extend(piece);
+    /// Sends a segment from the owner, unless it has closed the connection.
+    fn pass_from_owner(&mut self, id: ConnectionId, segment: Segment, now: Time) {
+        if let Some(End { peer: Peer::Owner { latency, .. }, .. }) = self.ends.get(&id) {
+            self.send_to(id, segment, *latency, now);
         }
-        end.flush();
+    }
+
+    pub fn send_from_owner<'a>(
+        &mut self,
+        id: ConnectionId,
+        pieces: impl IntoIterator<Item = &'a [u8]>,
+        now: Time,
+    ) {
+        self.pass_from_owner(id, Segment::Data(pieces.into_iter().collect::<Vec<_>>().concat()), now);
+    }
+
+    pub fn finish_for_owner(&mut self, id: ConnectionId, now: Time) {
+        self.pass_from_owner(id, Segment::Finished, now);
     }
 
     /// Returns whether this has changed anything.
-    pub fn set_reading(&mut self, id: ConnectionId, is_reading: bool) -> bool {
-        let peer = Peer::Owner { is_reading };
-        self.end_of_owner(id).is_some_and(|end| std::mem::replace(&mut end.peer, peer) != peer)
+    pub fn set_reading(&mut self, id: ConnectionId, is_read: bool) -> bool {
+        let Some(End { peer: Peer::Owner { is_reading, .. }, .. }) = self.ends.get_mut(&id) else {
+            return false;
+        };
+        std::mem::replace(is_reading, is_read) != is_read
+    }
+
+    /// Returns whether the program can neither send nor receive any more.
+    pub fn has_hung_up(&self, id: ConnectionId) -> bool {
+        self.ends.get(&id).is_none_or(End::has_hung_up)
     }
 
     pub fn discard_unsent(&mut self, id: ConnectionId) {
@@ -218,16 +241,19 @@ impl Connections {
         }
     }
 
-    pub fn close_for_owner(&mut self, id: ConnectionId) {
-        if self.leads_to_owner(id) {
-            self.on_arrival(id, Segment::Closed);
+    pub fn close_for_owner(&mut self, id: ConnectionId, now: Time) {
+        self.pass_from_owner(id, Segment::Closed, now);
+        // While the segment is on its way, the owner must get nothing more.
+        if let Some(end) = self.end_of_owner(id) {
+            end.peer = Peer::Closing;
         }
     }
 
     /// Returns whether what the program has sent can be taken now.
     fn can_take(&self, end: &End) -> bool {
         let has_room = match end.peer {
-            Peer::Owner { is_reading } => is_reading,
+            Peer::Owner { is_reading, .. } => is_reading,
+            Peer::Closing => false,
             Peer::Program { end: other, .. } => {
                 self.ends.get(&other).is_none_or(|other| other.unsent.len() + other.in_flight < WINDOW)
             }
@@ -343,7 +369,12 @@ impl Connections {
     }
 
     fn send_to_peer(&mut self, from: ConnectionId, segment: Segment, now: Time) {
-        let Peer::Program { end, latency } = self.ends[&from].peer else { return };
+        if let Peer::Program { end, latency } = self.ends[&from].peer {
+            self.send_to(end, segment, latency, now);
+        }
+    }
+
+    fn send_to(&mut self, end: ConnectionId, segment: Segment, latency: Time, now: Time) {
         if let (Segment::Data(bytes), Some(destination)) = (&segment, self.ends.get_mut(&end)) {
             destination.in_flight += bytes.len();
         }

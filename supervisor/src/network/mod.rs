@@ -93,6 +93,8 @@ pub struct Network {
     pub unix_names: BTreeSet<UnixName>,
     /// The owner's ports, each with whether it accepts connections.
     pub owner_ports: BTreeMap<u16, bool>,
+    /// The ports that the owner relays, each with whether it accepts the connections of relayed groups.
+    pub relayed_ports: BTreeMap<u16, bool>,
     pub ports: ports::Ports,
     pub udp: udp::UdpPorts,
     pub connections: connections::Connections,
@@ -111,6 +113,7 @@ impl Network {
             replaced: BTreeMap::new(),
             unix_names: BTreeSet::new(),
             owner_ports: BTreeMap::new(),
+            relayed_ports: BTreeMap::new(),
             ports: ports::Ports::default(),
             udp: udp::UdpPorts::default(),
             connections: connections::Connections::default(),
@@ -121,6 +124,15 @@ impl Network {
     /// Returns this run's name for something in the abstract namespace.
     pub fn name(&self, what: impl std::fmt::Display) -> String {
         format!("{}-{what}", self.prefix)
+    }
+
+    /// Returns whether an address belongs to the run, so that it never leads to a server of the machine.
+    pub fn has(&self, address: SocketAddr) -> bool {
+        let port = address.port();
+        let is_known = self.owner_ports.contains_key(&port)
+            || self.relayed_ports.contains_key(&port)
+            || self.ports.knows(address);
+        is_known && is_of_this_machine(address.ip())
     }
 
     pub fn socket(&mut self, inode: u64) -> &mut Socket {

@@ -1,7 +1,7 @@
 //! The ports and connections of the supervisor's owner.
 
 use super::ConnectionId;
-use crate::{Event, Supervisor};
+use crate::{Event, GroupId, Supervisor};
 
 impl Supervisor {
     /// Reserves a port on loopback for the caller, and sets whether it accepts connections.
@@ -9,10 +9,32 @@ impl Supervisor {
         self.network.owner_ports.insert(port, accepts);
     }
 
+    /// Makes a port of the programs a part of the run, even while nothing listens on it. The connections of relayed
+    /// groups to it are refused unless it `accepts` them, and are otherwise reported as [`Event::Relayed`].
+    pub fn relay(&mut self, port: u16, accepts: bool) {
+        self.network.relayed_ports.insert(port, accepts);
+    }
+
+    /// Returns whether a process of a group listens on a port.
+    pub fn is_listening(&self, group: GroupId, port: u16) -> bool {
+        self.groups.get(&group).is_some_and(|group| self.network.ports.is_listening(group.container, port))
+    }
+
     /// Sends bytes to the program, unless the connection is closed.
     pub fn send<'a>(&mut self, connection: ConnectionId, pieces: impl IntoIterator<Item = &'a [u8]>) {
-        self.network.connections.send_from_owner(connection, pieces);
+        self.network.connections.send_from_owner(connection, pieces, self.now);
         self.scheduler.touch();
+    }
+
+    /// Ends the stream to the program, which can still send. Nothing may be sent afterwards.
+    pub fn finish(&mut self, connection: ConnectionId) {
+        self.network.connections.finish_for_owner(connection, self.now);
+        self.scheduler.touch();
+    }
+
+    /// Returns whether the program has closed a connection for receiving too, and not only for sending.
+    pub fn is_closed(&self, connection: ConnectionId) -> bool {
+        self.network.connections.has_hung_up(connection)
     }
 
     /// Sets whether bytes are taken from a connection. Otherwise the program's writes wait once its socket is full.
@@ -24,7 +46,7 @@ impl Supervisor {
 
     /// Closes a connection. The program notices that when its socket has taken all that was sent.
     pub fn close_when_sent(&mut self, connection: ConnectionId) {
-        self.network.connections.close_for_owner(connection);
+        self.network.connections.close_for_owner(connection, self.now);
         self.events.retain(
             |event| !matches!(event, Event::Received(of, _) | Event::Closed(of) if *of == connection),
         );

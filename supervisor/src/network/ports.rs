@@ -78,6 +78,7 @@ pub enum Route {
     /// The listening socket with this inode has a new connection, whose other end is `end`.
     Listener {
         inode: u64,
+        container: ContainerId,
         end: Fd,
     },
     Refused,
@@ -130,6 +131,12 @@ impl Ports {
         port.is_some_and(|port| port.bindings.iter().any(|binding| binding.covers(address.ip())))
     }
 
+    /// Returns whether a container has a socket that listens on a port.
+    pub fn is_listening(&self, container: ContainerId, port: u16) -> bool {
+        let mut bindings = self.all.get(&port).into_iter().flat_map(|port| &port.bindings);
+        bindings.any(|binding| binding.container == container && binding.is_listening && binding.is_open())
+    }
+
     /// Connects to the socket that a program in the container `from` reaches at an address of this machine.
     pub fn connect(&mut self, from: ContainerId, address: SocketAddr) -> Result<Route, Errno> {
         let Some(port) = self.all.get_mut(&address.port()) else { return Ok(Route::Refused) };
@@ -151,7 +158,7 @@ impl Ports {
                 if binding.container != from {
                     port.last_reached = Some(binding.container);
                 }
-                return Ok(Route::Listener { inode: binding.inode, end });
+                return Ok(Route::Listener { inode: binding.inode, container: binding.container, end });
             }
         }
         Ok(Route::Refused)

@@ -31,6 +31,39 @@ fn containers_bind_one_port_and_are_reached_in_turn() {
 }
 
 #[test]
+fn a_relayed_port_leads_through_the_owner_and_never_to_the_machine() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port();
+    let client = format!(
+        "say(code_of(connected, {port})); sleep(2); own = connected({port}); own.send(b'a'); own.shutdown(1)
+        say(own.recv(9), own.recv(9)); sleep(2); say(code_of(connected, {port}))"
+    );
+    let mut run = Run::start(CONFIG, &python(&client));
+    run.supervisor.relay(port, true);
+    let server = format!(
+        "sleep(1); listener = listening({port}); own = accept(listener)[0]; say(own.recv(9), own.recv(9))
+        own.send(b'c'); own.close(); sleep(99)"
+    );
+    let group = run.add(2, &python(&server));
+    assert!(!run.supervisor.is_listening(group, port));
+    let Some(Event::Relayed { client: (client, _), server: (server, callee), .. }) = run.next(LIMIT) else {
+        panic!("{}", run.output)
+    };
+    assert!(callee == group && run.supervisor.is_listening(group, port));
+    assert_eq!(run.next(LIMIT), Some(Event::Received(client, b"a".into())));
+    assert_eq!((run.next(LIMIT), run.supervisor.is_closed(client)), (Some(Event::Closed(client)), false));
+    run.supervisor.send(server, [&b"b"[..]]);
+    run.supervisor.finish(server);
+    assert_eq!(run.next(LIMIT), Some(Event::Received(server, b"c".into())));
+    assert_eq!((run.next(LIMIT), run.supervisor.is_closed(server)), (Some(Event::Closed(server)), true));
+    run.supervisor.send(client, [&b"d"[..]]);
+    run.supervisor.close_when_sent(client);
+    run.supervisor.relay(port, false);
+    assert_eq!(run.finish(), Exit::Code(0));
+    assert_eq!(run.lines(), "0.0 ECONNREFUSED; 2.0 b'b' b''; 2.0 b'd' b''; 4.0 ECONNREFUSED");
+}
+
+#[test]
 fn containers_bind_one_udp_port_even_if_the_machine_has_it() {
     let taken = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let code = "

@@ -109,6 +109,8 @@ fn command(words: &[String], container: u32, folder: &std::path::Path) -> Comman
         environment: environment.into(),
         output: tempfile::tempfile().unwrap(),
         container: ContainerId(container),
+        directory: None,
+        is_relayed: true,
     }
 }
 

@@ -1,10 +1,11 @@
 //! The arguments of `trial test`.
 
-use super::samples;
 use crate::cli::args::Format;
 use crate::cli::options::{self, Settings, Which, Workers};
+use crate::cli::samples;
 use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
+use crate::cli::system::ReadSystem;
 use crate::harness::faults::{Chaos, Profile};
 use crate::harness::plan::Strictness;
 use crate::host::{Clock, Date};
@@ -15,7 +16,8 @@ use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Service;
-use simulator::scenarios::verbs::service::{Expectation, HIGHEST_RATE, topic_named};
+use simulator::scenarios::verbs::expectation::{Expectation, topic_named};
+use simulator::scenarios::verbs::service::HIGHEST_RATE;
 use simulator::scenarios::words::{Many, Span};
 use simulator::search::explore::parts::Part;
 use std::ffi::OsString;
@@ -39,6 +41,9 @@ To test a service that reads `orders` and writes `invoices`, and then its fix:
     $ trial test --feed orders --expect orders:invoices:at-least-once --instances 2 -- python billing.py
     $ trial test found/billing-3.json -- python billing.py
 
+To test services with their databases, HTTP APIs and registries:
+    $ trial test --system shop.yaml
+
 With --feed, COMMAND is a service: Trial starts, kills and restarts it. Without, COMMAND is a test that ends by itself.
 It finds the cluster in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS and TRIAL_CONTROL, and its number in TRIAL_INSTANCE.
 All instances share the temporary directory in TRIAL_DIR, and each has its own in TRIAL_INSTANCE_DIR.
@@ -53,10 +58,13 @@ pub struct Test {
     /// The words of a command that lacks its `--`.
     #[arg(hide = true)]
     pub stray: Vec<OsString>,
+    /// A YAML file with several services, their servers, feeds, stores and expectations. It takes the place of COMMAND.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["command", "feed", "value", "samples", "record_id", "instances"])]
+    pub system: Option<PathBuf>,
     /// Write records with unique ids to this topic. Can be repeated.
     #[arg(long, value_name = "TOPIC", value_parser = topic_named, help_heading = "Input and output")]
     pub feed: Vec<Topic>,
-    /// The records per second for each topic [default: 10].
+    /// The records per second for each topic, or for each feed of a system [default: 10].
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = rate, help_heading = "Input and output")]
     pub rate: Option<u32>,
     /// How long records are written and faults are injected [default: 60s].
@@ -75,13 +83,13 @@ pub struct Test {
     /// a field of a JSON value, as in json:order.id [default: key].
     #[arg(long, value_name = "WHERE", help_heading = "Input and output")]
     pub record_id: Option<RecordId>,
-    /// What must become of the records of the topic IN: `at-least-once`, `exactly-once` or `in-order` in OUT, which
-    /// may list several topics with commas. For a service that filters, enriches or fans out: `same-as-without-faults`,
+    /// What must become of the records of the topic IN: `at-least-once`, `exactly-once`, `in-order` or `never` in OUT,
+    /// which may list several topics with commas. For a service that filters, enriches or fans out: `same-as-without-faults`,
     /// or `at-least-as-without-faults`, which allows repeats. Can be repeated.
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
     /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm,
-    /// no-commit, idle-instance, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is
+    /// no-commit, idle-instance, refused, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is
     /// repeated or pending. Takes a list, as in duplicated,exit.
     #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
     pub fail_on: Vec<String>,
@@ -182,15 +190,32 @@ impl Test {
     }
 
     /// Returns the `service` step of the file with the options applied. An option replaces the key of the same name.
-    pub fn service(&self, of_file: Option<Service>) -> Result<Service, Problem> {
-        let file = of_file.unwrap_or_default();
+    /// A `system` replaces all that the file says about the input and its guarantees.
+    pub(super) fn service(
+        &self,
+        of_file: Option<Service>,
+        system: Option<&ReadSystem>,
+    ) -> Result<Service, Problem> {
+        let mut file = of_file.unwrap_or_default();
+        let mistake_of_file = file.check().err();
+        if let Some(system) = system {
+            if file.system.is_none() && !file.is_test() {
+                let problem = Problem::new(
+                    "the scenario's `service` step is about one command, and not about a system",
+                );
+                return Err(problem.help("give the command after `--`, or remove that step"));
+            }
+            file.system = Some(system.outline.clone());
+            file.expect = Many(system.expect.iter().map(Expectation::to_string).collect());
+        }
         let or_file = |own: Vec<String>, of_file: &Many<String>| {
             if own.is_empty() { of_file.clone() } else { Many(own) }
         };
         let service = Service {
             instances: self.instances.or(file.instances),
             feed: or_file(self.feed.iter().map(Topic::to_string).collect(), &file.feed),
-            rate: self.rate.or(file.rate),
+            // The outline of a system has the rate of each feed.
+            rate: self.rate.filter(|_| system.is_none()).or(file.rate),
             span: self.span.or(file.span),
             values: or_file(self.values()?, &file.values),
             aborted: self.aborted.or(file.aborted),
@@ -202,6 +227,7 @@ impl Test {
             spare_timeouts: file.spare_timeouts,
             chaos: self.chaos.map(|profile| profile.name().to_owned()).or(file.chaos.clone()),
             date: self.date.as_ref().map(Date::to_string).or(file.date.clone()),
+            system: file.system,
         };
         if !service.is_fed() && (service.instances.is_some() || service.catch_up.is_some()) {
             let option = if service.instances.is_some() { "--instances" } else { "--catch-up" };
@@ -211,11 +237,12 @@ impl Test {
         // An error of the file itself is reported later, with its position.
         let Err((key, what)) = service
             .check()
-            .or_else(|error| if file.check() == Err(error.clone()) { Ok(()) } else { Err(error) })
+            .or_else(|error| if mistake_of_file.as_ref() == Some(&error) { Ok(()) } else { Err(error) })
         else {
             return Ok(service);
         };
         let option = match key {
+            "values" if system.is_some() => "for",
             "values" if self.samples.is_some() => "samples",
             "values" => "value",
             key => key,
@@ -225,16 +252,6 @@ impl Test {
 
     fn values(&self) -> Result<Vec<String>, Problem> {
         let Some(path) = &self.samples else { return Ok(Vec::from_iter(self.value.clone())) };
-        let source = Source::read_as(path, "sample", LARGEST_SAMPLES)?;
-        let values = samples::read(&source.text).map_err(|error| {
-            Problem::new(format!("{} is not valid JSON: {error}", path.display()))
-                .help("write a JSON array, or one value on each line")
-        })?;
-        if values.is_empty() {
-            Err(Problem::new(format!("{} has no sample", path.display()))
-                .help("write one value on each line"))
-        } else {
-            Ok(values)
-        }
+        samples::of_text(&Source::read_as(path, "sample", LARGEST_SAMPLES)?.text, path)
     }
 }

@@ -4,7 +4,6 @@ mod arguments;
 mod junit;
 mod plan;
 mod print;
-mod samples;
 
 pub use arguments::Test;
 
@@ -18,7 +17,9 @@ use std::sync::atomic::AtomicBool;
 
 /// Runs `trial test`.
 pub(super) fn test(arguments: &Test, out: &mut Out) -> Result<Outcome, Problem> {
-    let search = plan_search(arguments, name_of(&arguments.command), interrupt::flag()?, out)?;
+    let name =
+        arguments.system.as_ref().map_or_else(|| name_of(&arguments.command), |path| name_of(&[path.into()]));
+    let search = plan_search(arguments, name, interrupt::flag()?, out)?;
     let results = run(&search, Printer::for_command(arguments, &search, out))?;
     Ok(if results.failed().next().is_some() {
         Outcome::Differs

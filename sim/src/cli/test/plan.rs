@@ -3,18 +3,26 @@
 use super::arguments::Test;
 use crate::cli::out::Out;
 use crate::cli::served::{Cluster, DATE_IN_REAL_TIME};
+use crate::cli::system::{self, ReadSystem};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Profile};
+use crate::harness::plan::system::System;
 use crate::harness::plan::{Plan, ServicePlan, date_of, with_service};
 use crate::harness::search::{Search, Seeds};
 use crate::host::{Clock, Date, Warn, supervised};
 use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
 use simulator::search::explore::parts::Part;
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
+
+const IN_REAL_TIME: &str = "note: in real time, the system has the ports of this machine, so one seed runs at a time. \
+    These faults are NOT available: lose_request, lose_reply, answer_503, delay_connection, kill_caller, pause_caller and \
+    refuse_connections";
 
 /// Returns the search for the program `name`, and prints the warnings about its options.
 pub(super) fn search<'a>(
@@ -23,8 +31,8 @@ pub(super) fn search<'a>(
     interrupted: &'a AtomicBool,
     out: &Out,
 ) -> Result<Search<'a>, Problem> {
-    if arguments.command.is_empty() {
-        let help = "give it after `--`, as in: trial test --feed orders -- python billing.py";
+    if arguments.command.is_empty() && arguments.system.is_none() {
+        let help = "give it after `--`, as in: trial test --feed orders -- python billing.py; or give `--system FILE`";
         return Err(Problem::new("there is no command to test").help(help));
     }
     if let Some(word) = arguments.stray.first() {
@@ -39,7 +47,13 @@ pub(super) fn search<'a>(
         set: &arguments.settings.set,
     };
     let file = cluster.read()?;
-    let mut step = arguments.service(file.scenario.service().cloned())?;
+    let clock = clock(arguments, out)?;
+    let system = read_system(arguments, clock, out)?;
+    if system.is_none() && file.scenario.service().is_some_and(|step| step.system.is_some()) {
+        let problem = Problem::new("the scenario is about a system, and has none of its commands");
+        return Err(problem.help("give the system file with `--system`, in place of the command"));
+    }
+    let mut step = arguments.service(file.scenario.service().cloned(), system.as_ref())?;
     let (mut setup, ready) = cluster.setup(with_service(&file, step.clone()), out)?;
     let security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
@@ -53,7 +67,15 @@ pub(super) fn search<'a>(
     let profile = step.chaos.as_deref().map_or(Ok(Profile::Services), Profile::read);
     let profile =
         profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
-    let clock = clock(arguments, out)?;
+    match &system {
+        Some(system) if clock == Clock::Virtual => system.check_virtual_ports(ready.names.brokers.len())?,
+        Some(_) => check_steps_in_real_time(&ready)?,
+        None => {}
+    }
+    let jobs = match system {
+        Some(ref system) if clock == Clock::Real && !system.system.ports().is_empty() => 1,
+        _ => arguments.workers.jobs.unwrap_or_else(|| default_jobs(clock)),
+    };
     let mut date = date_of(&ready)?.unwrap_or(Date::DEFAULT);
     if clock == Clock::Real && step.date.is_some() {
         out.warnings(&[DATE_IN_REAL_TIME.to_owned()]);
@@ -79,7 +101,9 @@ pub(super) fn search<'a>(
             setup,
             security,
             service,
-            command: arguments.command.clone(),
+            system: Arc::new(
+                system.map_or_else(|| System::of_command(&arguments.command), |read| read.system),
+            ),
             clock,
             date,
             is_isolated: arguments.isolated,
@@ -88,7 +112,7 @@ pub(super) fn search<'a>(
         },
         chaos,
         seeds: seeds(arguments, file.scenario.seed),
-        jobs: arguments.workers.jobs.unwrap_or_else(|| default_jobs(clock)),
+        jobs,
         twice: arguments.twice,
         keep_going: arguments.keep_going,
         shrinks: !arguments.no_shrink,
@@ -97,6 +121,45 @@ pub(super) fn search<'a>(
         own_scenario: arguments.file.clone().filter(|_| is_all_in_file),
         interrupted,
     })
+}
+
+/// Reads the file of `--system`, and says what of it the clock does not allow.
+fn read_system(arguments: &Test, clock: Clock, out: &Out) -> Result<Option<ReadSystem>, Problem> {
+    let Some(path) = &arguments.system else { return Ok(None) };
+    let mut read = system::read(path, arguments.rate)?;
+    if !arguments.expect.is_empty() {
+        read.expect.clone_from(&arguments.expect);
+    }
+    if read.expect.is_empty() && read.system.check.is_none() {
+        let problem = Problem::new(format!(
+            "{} has neither `expect` nor `check`, so nothing would be judged",
+            path.display()
+        ));
+        return Err(problem.help("add a line such as: expect: [orders:invoices:at-least-once]"));
+    }
+    out.warnings(&read.warnings());
+    if clock == Clock::Virtual || read.system.ports().is_empty() {
+        return Ok(Some(read));
+    }
+    out.warnings(&[IN_REAL_TIME.to_owned()]);
+    for service in read.outline.services.iter_mut().filter(|service| service.listens && service.instances > 1)
+    {
+        out.warnings(&[format!(
+            "warning: in real time, instances cannot share a port, so {} has only one",
+            service.name
+        )]);
+        service.instances = 1;
+    }
+    Ok(Some(read))
+}
+
+/// Refuses a scenario with a fault that only virtual time has.
+fn check_steps_in_real_time(ready: &ValidScenario) -> Result<(), Problem> {
+    let needs_relay =
+        |step: &&Step| step.at_server().is_some() && !matches!(step.bare(), Step::KillServer(_));
+    let Some(step) = ready.scenario().steps.iter().find(needs_relay) else { return Ok(()) };
+    Err(Problem::new(format!("the step `{}` needs the virtual clock", step.verb()))
+        .help("in real time, Trial does not see the connections between programs"))
 }
 
 fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {

@@ -53,8 +53,14 @@ impl<'a> Printer<'a> {
         if arguments.isolated {
             words.push("--isolated".to_owned());
         }
-        words.push("--".to_owned());
-        words.extend(command_words(&arguments.command, &search.plan.security.users));
+        if let Some(path) = &arguments.system {
+            words.extend(arguments.rate.map(|rate| format!("--rate {rate}")));
+            words.extend(arguments.expect.iter().map(|expectation| format!("--expect {expectation}")));
+            words.push(format!("--system {}", word(path)));
+        } else {
+            words.push("--".to_owned());
+            words.extend(command_words(&arguments.command, &search.plan.security.users));
+        }
         Printer { again: Some(words.join(" ")), ..Printer::new(arguments, search, out) }
     }
 

@@ -4,11 +4,11 @@ use super::finding::Breach;
 use super::parts;
 use super::records::{Records, committed, is_waiting};
 use crate::harness::history::baseline::{Baseline, Expected, Output, Part};
-use crate::harness::history::{Entry, Place, Positions, ServiceHistory};
-use kafka::ids::{Topic, TopicPartition};
+use crate::harness::history::{Entry, Position, Positions, ServiceHistory};
+use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{abbreviated, counted};
-use simulator::scenarios::verbs::service::{Expectation, Guarantee};
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time within which the outputs that follow from one input are taken to be committed.
@@ -34,7 +34,8 @@ pub(super) fn abandoned(records: &Records<'_>, positions: &Positions) -> Option<
     let mut tails: BTreeMap<TopicPartition, (u64, u64)> = BTreeMap::new();
     let mut longest_gap = 0;
     for (id, entry) in records.first_inputs().filter(|(_, entry)| entry.is_committed()) {
-        let (gap, waiting) = tails.entry(entry.place.0).or_default();
+        let (partition, _) = entry.position.place()?;
+        let (gap, waiting) = tails.entry(partition).or_default();
         if records.outputs_of(id).is_empty() {
             *gap += 1;
             *waiting += u64::from(is_waiting(entry, positions));
@@ -47,15 +48,15 @@ pub(super) fn abandoned(records: &Records<'_>, positions: &Positions) -> Option<
     tails.into_iter().find(|(_, (_, waiting))| *waiting > 2 * longest_gap + 2).map(|(partition, _)| partition)
 }
 
-fn in_topic<'a>(entries: &[&'a Entry], topic: Topic) -> Vec<&'a Entry> {
-    entries.iter().copied().filter(|entry| entry.place.0.topic == topic).collect()
+fn in_output<'a>(entries: &[&'a Entry], output: Dataset) -> Vec<&'a Entry> {
+    entries.iter().copied().filter(|entry| entry.position.dataset() == output.whole()).collect()
 }
 
 /// Returns the last of the entries in each topic.
 fn last_in_each_topic<'a>(entries: &[&'a Entry]) -> Vec<&'a Entry> {
     let mut last = BTreeMap::new();
     for entry in entries {
-        last.insert(entry.place.0.topic, *entry);
+        last.insert(entry.position.dataset(), *entry);
     }
     last.into_values().collect()
 }
@@ -124,10 +125,10 @@ pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Ba
         pairs.insert(*id, Pair { runs, is_updated });
     }
     let mut baseline = Baseline { inputs: first.count_inputs(), ..Baseline::default() };
-    for topic in &expectation.outputs {
-        let varying = baseline.varying.entry(topic.name().to_owned()).or_default();
+    for output in &expectation.outputs {
+        let varying = baseline.varying.entry(output.whole().name().to_owned()).or_default();
         for Pair { runs: [one, other], .. } in pairs.values() {
-            add_varying(&in_topic(one, *topic), &in_topic(other, *topic), varying);
+            add_varying(&in_output(one, *output), &in_output(other, *output), varying);
         }
     }
     for (id, pair) in pairs {
@@ -181,7 +182,7 @@ pub(super) struct Comparison {
 impl Baseline {
     fn output(&self, entry: &Entry) -> Output {
         let nothing = BTreeSet::new();
-        parts::without(entry, self.varying.get(entry.place.0.topic.name()).unwrap_or(&nothing))
+        parts::without(entry, self.varying.get(entry.position.dataset().name()).unwrap_or(&nothing))
     }
 
     fn outputs(&self, entries: &[&Entry]) -> Vec<Output> {
@@ -218,9 +219,9 @@ impl Baseline {
         for output in wanted {
             *counts.entry(output).or_default() += 1;
         }
-        let mut got: BTreeMap<Output, Vec<Place>> = BTreeMap::new();
+        let mut got: BTreeMap<Output, Vec<Position>> = BTreeMap::new();
         for entry in written {
-            got.entry(self.output(entry)).or_default().push(entry.place);
+            got.entry(self.output(entry)).or_default().push(entry.position);
         }
         let is_lacking = |output: &&Output| got.get(*output).map_or(0, Vec::len) < counts[output];
         let repeated = got.iter().find_map(|(output, places)| {

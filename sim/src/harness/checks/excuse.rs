@@ -3,9 +3,8 @@
 use super::finding::{Breach, Finding};
 use super::records::Records;
 use crate::harness::history::audit::{Audit, LostRecord, ViolationEntry};
-use crate::harness::history::{ClusterHistory, Entry, Place, State};
+use crate::harness::history::{ClusterHistory, Entry, State};
 use kafka::coordinator::is_internal;
-use kafka::ids::Offset;
 use kafka::time::Time;
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::search::why::failure::Failure;
@@ -28,6 +27,8 @@ type Offsets<'a> = BTreeMap<(&'a str, i32), BTreeSet<i64>>;
 pub(super) struct Damage<'a> {
     /// The topic and the id of each acknowledged record that Kafka has lost by its own fault.
     lost_ids: BTreeSet<(&'a str, &'a str)>,
+    /// In a system, an id may pass through topics that no expectation names, so its loss in any topic counts.
+    lost_anywhere: BTreeSet<&'a str>,
     /// The places of those records. A consumer that has read one skips the record that gets its offset next.
     lost: Offsets<'a>,
     misread: Offsets<'a>,
@@ -48,6 +49,9 @@ impl<'a> Damage<'a> {
         for lost in records.lost.iter().filter(|lost| is_lost_by_kafka(lost)) {
             damage.lost_ids.extend(lost.id.as_deref().map(|id| (lost.topic.as_str(), id)));
             damage.lost.entry((&lost.topic, lost.partition)).or_default().extend(lost.offset);
+        }
+        if cluster.service.as_ref().is_some_and(|service| service.plan.is_system()) {
+            damage.lost_anywhere = damage.lost_ids.iter().map(|(_, id)| *id).collect();
         }
         for violation in violations {
             if cluster.kafka_failures.contains(&Failure::Violates(violation.property)) {
@@ -85,6 +89,14 @@ impl<'a> Damage<'a> {
         !self.misread.is_empty()
     }
 
+    /// Returns whether Kafka has broken no guarantee for any record.
+    pub fn is_empty(&self) -> bool {
+        self.lost.is_empty()
+            && self.misread.is_empty()
+            && self.miswritten.is_empty()
+            && self.coordinator_failures.is_empty()
+    }
+
     /// Returns whether the damage may have caused a finding among `records`.
     pub fn explains(&self, finding: &Finding, records: &Records<'_>) -> bool {
         let inputs = records.inputs.get(&*finding.id).map_or(&[][..], Vec::as_slice);
@@ -92,31 +104,37 @@ impl<'a> Damage<'a> {
         if let Breach::Overtaken { by, .. } = &finding.breach {
             outputs.extend(records.outputs_of(by));
         }
-        let is_misread = |entry: &&Entry| is_in_batch(&self.misread, entry) || is_at(&self.lost, entry.place);
-        finding.outputs.iter().any(|topic| self.has_lost(topic.name(), &finding.id))
+        let is_misread = |entry: &&Entry| is_in_batch(&self.misread, entry) || is_at(&self.lost, entry);
+        let mut topics = finding.outputs.iter().filter_map(|output| output.topic());
+        topics.any(|topic| self.has_lost(topic.name(), &finding.id))
+            || self.lost_anywhere.contains(&*finding.id)
+            || outputs.iter().any(|entry| entry.state == State::Lost && is_at(&self.lost, entry))
             || inputs.iter().any(is_misread)
             || outputs.iter().any(|entry| is_in_batch(&self.miswritten, entry))
             || self.coordinator_failures.iter().any(|at| was_in_progress(&finding.breach, &outputs, *at))
     }
 }
 
-fn is_at(all: &Offsets<'_>, (partition, Offset(offset)): Place) -> bool {
-    all.get(&(partition.topic.name(), partition.partition)).is_some_and(|offsets| offsets.contains(&offset))
+fn is_at(all: &Offsets<'_>, entry: &Entry) -> bool {
+    let Some((partition, offset)) = entry.position.place() else { return false };
+    all.get(&(partition.topic.name(), partition.partition)).is_some_and(|offsets| offsets.contains(&offset.0))
 }
 
 /// Returns whether one of the offsets is in the batch of an entry, at the entry or before it.
 fn is_in_batch(all: &Offsets<'_>, entry: &Entry) -> bool {
-    let (partition, Offset(offset)) = entry.place;
-    let (Offset(base_offset), _) = entry.batch;
+    let Some(((partition, offset), record)) = entry.position.place().zip(entry.in_kafka) else {
+        return false;
+    };
+    let (base_offset, _) = record.batch;
     let offsets = all.get(&(partition.topic.name(), partition.partition));
-    offsets.is_some_and(|offsets| offsets.range(base_offset..=offset).next().is_some())
+    offsets.is_some_and(|offsets| offsets.range(base_offset.0..=offset.0).next().is_some())
 }
 
 /// Returns whether a coordinator that lost its state at the time `at` may have caused a breach. It can make a group
 /// repeat what it had finished, and can abort or forget a transaction that had begun.
 fn was_in_progress(breach: &Breach, outputs: &[&Entry], at: Time) -> bool {
     let is_unfinished = |entry: &&Entry| {
-        entry.replicated_at <= at
+        entry.in_kafka.is_some_and(|record| record.replicated_at <= at)
             && (entry.state == State::Open || entry.state == State::Aborted && entry.at >= at)
     };
     match breach {

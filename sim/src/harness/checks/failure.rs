@@ -3,12 +3,13 @@
 use super::baseline::named;
 use super::finding::{Breach, Finding};
 use super::flow::Flow;
-use crate::harness::history::{Ending, ServiceHistory};
+use crate::harness::history::system::CommandFailure;
+use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
-use kafka::ids::Offset;
 use kafka::time::Micros;
 use serde::Serialize;
 use simulator::observers::trace::layout::counted;
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::scenarios::words::Span;
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
@@ -22,6 +23,8 @@ const MOST_LISTED: usize = 1000;
 pub(crate) enum Kind {
     NeverConnected,
     AbortedInput,
+    /// An id has reached an output that it must never reach.
+    Forbidden,
     Lost,
     /// An output is not the one that the service writes without faults.
     Differs,
@@ -29,6 +32,7 @@ pub(crate) enum Kind {
     OutOfOrder,
     KeepsCrashing,
     Behind,
+    CheckFailed,
     CommandFailed,
     /// The run says nothing about an expectation, or has reached a limit of Trial.
     NotJudged,
@@ -56,6 +60,9 @@ pub(crate) struct ServiceFailure {
     /// The instance whose output may show the cause.
     #[serde(skip)]
     pub instance: Option<InstanceId>,
+    /// The last lines of the system's command that has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub output: Option<Vec<String>>,
 }
 
 /// Returns the beginning of the sentence about a service that has not caught up in time.
@@ -78,7 +85,14 @@ impl ServiceFailure {
             finding: None,
             has_no_output: false,
             instance,
+            output: None,
         }
+    }
+
+    pub(super) fn of_command(kind: Kind, failure: &CommandFailure) -> ServiceFailure {
+        let prefix = if kind == Kind::NotJudged { "not judged: " } else { "" };
+        let message = format!("{prefix}{}", failure.message);
+        ServiceFailure { output: Some(failure.output.clone()), ..ServiceFailure::new(kind, message, None) }
     }
 
     /// Returns the failure for findings of one kind.
@@ -117,7 +131,9 @@ impl ServiceFailure {
             Span(Micros(waited_ms * 1000))
         );
         let is_waiting = |finding: &&Finding| {
-            let is_there = |(of, at): (_, Offset)| *partition == format!("{of}") && at.0 >= *offset;
+            let is_there = |at: Position| {
+                at.place().is_some() && *partition == at.lane.to_string() && at.rank >= *offset
+            };
             finding.breach.is_passed().is_some() && finding.input.is_some_and(is_there)
         };
         for flow in flows {
@@ -146,9 +162,14 @@ impl ServiceFailure {
                 None => {
                     let time = Span(service.catch_up);
                     let message = format!("the service never connected: it sent no request in {time}");
-                    (Kind::NeverConnected, message, InstanceId(1))
+                    (Kind::NeverConnected, message, service.instances[0])
                 }
             },
+            Ending::NeverListened { instance, port } => {
+                let message =
+                    format!("{instance} did not listen on port {port} in {}", Span(service.catch_up));
+                (Kind::NeverConnected, message, instance)
+            }
             Ending::KeptCrashing { instance, crashes } => {
                 let (_, exit) = exits.find(|(other, exit)| *other == instance && !exit.is_success())?;
                 let message = format!(
@@ -162,7 +183,7 @@ impl ServiceFailure {
                 } else {
                     "it is still running after more than a day of virtual time"
                 };
-                (Kind::CommandFailed, format!("the command does not end: {why}"), InstanceId(1))
+                (Kind::CommandFailed, format!("the command does not end: {why}"), service.instances[0])
             }
             Ending::Done if service.is_test() => match exits.next()? {
                 (instance, exit) if !exit.is_success() => {
@@ -170,7 +191,11 @@ impl ServiceFailure {
                 }
                 _ => return None,
             },
-            Ending::Done | Ending::OutOfTime { .. } | Ending::Stuck { .. } | Ending::AtLimit => return None,
+            Ending::Done
+            | Ending::OutOfTime { .. }
+            | Ending::Stuck { .. }
+            | Ending::AtLimit
+            | Ending::Broken(_) => return None,
         };
         Some(ServiceFailure::new(kind, message, Some(instance)))
     }
@@ -184,17 +209,25 @@ pub(super) fn sentence(finding: &Finding, flow: &Flow) -> String {
         (Breach::Missing { .. }, Some(count @ 2..)) => {
             format!("{id} lacks some of the {count} outputs that it has in {outputs} without faults")
         }
-        (Breach::Missing { .. }, _) => format!("{id} never reached {outputs}"),
+        (Breach::Missing { .. }, _) => match flow.expectation.input {
+            Dataset::Calls(feed) => format!("{id} was accepted from {feed}, but never reached {outputs}"),
+            input if flow.is_between_outputs => format!("{id} is in {input}, but never reached {outputs}"),
+            _ => format!("{id} never reached {outputs}"),
+        },
+        (Breach::Forbidden(output), _) => {
+            format!("{id} of {} reached {}", flow.expectation.input, output.dataset())
+        }
         (Breach::Duplicated(copies), None) => format!("{id} reached {outputs} {} times", copies.len()),
         (Breach::Duplicated(copies), Some(count)) => format!(
             "{id} has the same output {times} times in {topic}, and {usually} without faults",
             times = copies.len(),
-            topic = copies[0].0.topic,
+            topic = copies[0].dataset(),
             usually = counted(count as u64, "time", "times")
         ),
         (Breach::Aborted, _) => format!("{id} reached {outputs}, although its transaction was aborted"),
-        (Breach::Overtaken { by, output, .. }, _) => {
-            let (input, _) = finding.input.expect("only an input has an order");
+        (Breach::Overtaken { by, later }, _) => {
+            let input = finding.input.expect("only an input has an order").lane;
+            let output = later.lane;
             format!("{later} reached {output} before {id}, but follows it in {input}", later = named(by))
         }
         (Breach::Differs(how) | Breach::EndsDifferently { how, .. }, _) => format!("{id} {how}"),

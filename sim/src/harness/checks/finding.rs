@@ -1,7 +1,7 @@
 //! What can be wrong with the output for one id.
 
-use crate::harness::history::Place;
-use kafka::ids::{Offset, Topic, TopicPartition};
+use crate::harness::history::Position;
+use simulator::scenarios::verbs::expectation::Dataset;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Breach {
@@ -9,9 +9,11 @@ pub(crate) enum Breach {
     /// outputs is in an open transaction.
     Missing { is_passed: bool },
     /// The record has these equal, committed outputs, which are more than it may have.
-    Duplicated(Vec<Place>),
-    /// The first output of the later record `by` is at the offset `later` of `output`, before this record's.
-    Overtaken { by: Box<str>, output: TopicPartition, later: Offset },
+    Duplicated(Vec<Position>),
+    /// The first output of the later record `by` is at `later`, before this record's.
+    Overtaken { by: Box<str>, later: Position },
+    /// The id must have no output, and has this one.
+    Forbidden(Position),
     /// The record is aborted, but has a committed output.
     Aborted,
     /// The id has an output that it lacks without faults, as this predicate of a sentence says.
@@ -36,8 +38,8 @@ impl Breach {
 pub(crate) struct Finding {
     pub id: Box<str>,
     /// The input record with this id. `None` for an id that the service has made itself.
-    pub input: Option<Place>,
-    pub outputs: Vec<Topic>,
+    pub input: Option<Position>,
+    pub outputs: Vec<Dataset>,
     pub breach: Breach,
     /// The number of equal outputs that the id has without faults, if that is what it is compared with.
     pub without_faults: Option<usize>,

@@ -1,15 +1,16 @@
-//! Compares the records of an input topic with those of its output topics.
+//! Compares the ids in the input of an expectation with those in its outputs.
 
 use super::baseline::abandoned;
 use super::finding::{Breach, Finding};
 use super::records::{Records, committed, unfinished};
 use crate::harness::history::baseline::Baseline;
-use crate::harness::history::{Entry, Positions, ServiceHistory, State};
+use crate::harness::history::{Entry, Lane, Positions, ServiceHistory, State, entries_of};
 use bytes::Bytes;
 use kafka::collections::SharedSort;
-use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use simulator::scenarios::verbs::service::{Expectation, Guarantee};
+use simulator::base::markers::feed_of;
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.
@@ -18,12 +19,14 @@ const MOST_OTHER_IDS: usize = 3;
 /// The records of one expectation.
 pub(crate) struct Flow {
     pub expectation: Expectation,
+    /// Whether the input is no feed of a system, but something that its services write.
+    pub is_between_outputs: bool,
     /// The number of different ids that are committed in the input, and that the service could read.
     pub records: u64,
     /// The number of those ids that have a committed output.
     pub arrived: u64,
-    /// For each output topic, the number of those ids that have an output in it.
-    pub arrived_in: BTreeMap<Topic, u64>,
+    /// For each output, the number of those ids that have an output in it.
+    pub arrived_in: BTreeMap<Dataset, u64>,
     /// The number of ids that compaction has removed from the input before the service had finished them.
     pub superseded: u64,
     /// The number of ids that were never fed, and that are compared with a run without faults.
@@ -61,28 +64,36 @@ impl Flows {
         let mut inputs = service.plan.inputs().into_iter();
         Flows {
             all: service.plan.expectations.iter().map(|expectation| Flow::of(expectation, service)).collect(),
-            unfinished: inputs.find_map(|topic| unfinished(&logs[&topic], &service.positions)),
+            unfinished: inputs
+                .find_map(|topic| unfinished(entries_of(Dataset::Topic(topic), logs), &service.positions)),
         }
     }
 }
 
 /// Returns why the records of an expectation are not all known, if they are not.
 pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory) -> Option<String> {
-    [&expectation.input].into_iter().chain(&expectation.outputs).find_map(|topic| {
-        let unread = service.observed.logs[topic].unreadable;
-        let unread =
-            unread.map(|(partition, offset)| format!("no broker could read offset {offset} of {partition}"));
-        unread.or_else(|| service.unavailable.get(topic).cloned())
+    let is_unread = |store| {
+        let has_command = service.plan.system.as_ref().is_some_and(|system| system.stores.contains(&store));
+        has_command && !service.observed.system.read.contains(&store)
+    };
+    expectation.datasets().find_map(|dataset| match dataset {
+        Dataset::Store(store) if is_unread(store) => Some(format!("the store {store} has not been read")),
+        _ => match service.observed.logs[&dataset.whole()].unreadable {
+            Some((partition, offset)) => Some(format!("no broker could read offset {offset} of {partition}")),
+            None => service.unavailable.get(&dataset.topic()?).cloned(),
+        },
     })
 }
 
-/// For each pair of an input and an output partition: the latest first output so far, and its input.
-type Latest<'a> = BTreeMap<(TopicPartition, TopicPartition), (Offset, &'a Entry)>;
+/// For each pair of an input and an output lane: the rank of the latest first output so far, and its input.
+type Latest<'a> = BTreeMap<(Lane, Lane), (i64, &'a Entry)>;
 
 impl Flow {
     fn of(expectation: &Expectation, service: &ServiceHistory) -> Flow {
         let mut flow = Flow {
             expectation: expectation.clone(),
+            is_between_outputs: service.plan.is_system()
+                && !service.plan.feeds().contains(&expectation.input),
             records: 0,
             arrived: 0,
             arrived_in: expectation.outputs.iter().map(|topic| (*topic, 0)).collect(),
@@ -102,6 +113,10 @@ impl Flow {
             return flow;
         }
         let records = Records::of(expectation, &service.observed.logs);
+        if expectation.guarantee == Guarantee::Never {
+            flow.find_forbidden(&records);
+            return flow;
+        }
         let baseline = service.observed.baselines.get(&expectation.to_string());
         if expectation.guarantee.needs_baseline() {
             flow.unreadable = match baseline {
@@ -124,7 +139,7 @@ impl Flow {
         flow
     }
 
-    /// Returns the output topics in words.
+    /// Returns the outputs in words.
     pub fn outputs(&self) -> String {
         self.expectation.outputs.iter().map(|topic| topic.name()).collect::<Vec<_>>().join(" or ")
     }
@@ -132,10 +147,21 @@ impl Flow {
     fn finding(&self, id: &str, input: Option<&Entry>, breach: Breach) -> Finding {
         Finding {
             id: id.into(),
-            input: input.map(|entry| entry.place),
+            input: input.map(|entry| entry.position),
             outputs: self.expectation.outputs.clone(),
             breach,
             without_faults: None,
+        }
+    }
+
+    /// Checks that no id of the input has an output, whether or not it was committed or accepted.
+    fn find_forbidden(&mut self, records: &Records<'_>) {
+        for (id, entry) in records.first_inputs() {
+            self.records += 1;
+            if let Some(output) = committed(records.outputs_of(id)).first() {
+                self.arrived += 1;
+                self.findings.push(self.finding(id, Some(entry), Breach::Forbidden(output.position)));
+            }
         }
     }
 
@@ -149,6 +175,10 @@ impl Flow {
                 let is_aborted = records.inputs[id].iter().all(|one| one.state == State::Aborted);
                 if is_aborted && !copies.is_empty() {
                     findings.push((entry, self.finding(id, Some(entry), Breach::Aborted)));
+                }
+                // An id whose command has failed need not arrive, but was sent only once.
+                if entry.state == State::Unconfirmed && baseline.is_none() {
+                    findings.extend(self.check_repeats(id, entry, 1, &copies));
                 }
                 continue;
             }
@@ -167,28 +197,44 @@ impl Flow {
                 findings.push((entry, self.finding(id, Some(entry), Breach::Missing { is_passed })));
                 continue;
             }
-            if copies.len() > committed(&records.inputs[id]).len() {
-                self.repeated.push(id.into());
-                if self.expectation.guarantee == Guarantee::ExactlyOnce {
-                    let places = copies.iter().map(|copy| copy.place).collect();
-                    findings.push((entry, self.finding(id, Some(entry), Breach::Duplicated(places))));
-                }
-            }
+            findings.extend(self.check_repeats(id, entry, committed(&records.inputs[id]).len(), &copies));
             if self.expectation.guarantee == Guarantee::InOrder {
                 findings.extend(self.check_order(id, entry, &copies, &mut latest));
             }
         }
-        findings.shared_sort_by_key(|(entry, _)| (entry.timestamp, entry.place));
-        findings.dedup_by_key(|(entry, _)| entry.place);
+        findings
+            .shared_sort_by_key(|(entry, _)| (entry.in_kafka.map(|record| record.timestamp), entry.position));
+        findings.dedup_by_key(|(entry, _)| (entry.position, entry.id.as_deref()));
         self.findings = findings.into_iter().map(|(_, finding)| finding).collect();
+    }
+
+    /// Notes an id that has more outputs than its `inputs`, and returns the finding if the guarantee forbids that.
+    fn check_repeats<'a>(
+        &mut self,
+        id: &str,
+        entry: &'a Entry,
+        inputs: usize,
+        copies: &[&Entry],
+    ) -> Option<(&'a Entry, Finding)> {
+        if copies.len() <= inputs {
+            return None;
+        }
+        self.repeated.push(id.into());
+        let breach = Breach::Duplicated(copies.iter().map(|copy| copy.position).collect());
+        (self.expectation.guarantee == Guarantee::ExactlyOnce)
+            .then(|| (entry, self.finding(id, Some(entry), breach)))
     }
 
     fn count(&mut self, id: &str, input: &Entry, copies: &[&Entry]) {
         self.records += 1;
         let Some(first_output) = copies.iter().map(|copy| copy.at).min() else { return };
         self.arrived += 1;
-        for (topic, count) in &mut self.arrived_in {
-            *count += u64::from(copies.iter().any(|copy| copy.place.0.topic == *topic));
+        for (output, count) in &mut self.arrived_in {
+            *count += u64::from(copies.iter().any(|copy| copy.position.dataset() == output.whole()));
+        }
+        // It is unknown when a store has got a line.
+        if self.expectation.datasets().any(|dataset| matches!(dataset, Dataset::Store(_))) {
+            return;
         }
         let delay = first_output.max(input.at).since(input.at);
         if self.longest_delay.as_ref().is_none_or(|(longest, _)| delay > *longest) {
@@ -204,17 +250,19 @@ impl Flow {
         copies: &[&Entry],
         latest: &mut Latest<'a>,
     ) -> Option<(&'a Entry, Finding)> {
-        let (output, offset) = copies[0].place;
+        let later = copies[0].position;
         // Offsets do not show which of the copies in several partitions was the first.
-        if copies.iter().any(|copy| copy.place.0 != output) {
+        if copies.iter().any(|copy| copy.position.lane != later.lane) {
             return None;
         }
-        let (highest, earlier) = latest.entry((entry.place.0, output)).or_insert((offset, entry));
-        if *highest > offset {
-            let breach = Breach::Overtaken { by: id.into(), output, later: offset };
+        let (highest, earlier) =
+            latest.entry((entry.position.lane, later.lane)).or_insert((later.rank, entry));
+        // The ids in one record or line have no order among each other.
+        if *highest > later.rank && earlier.position != entry.position {
+            let breach = Breach::Overtaken { by: id.into(), later };
             return Some((earlier, self.finding(earlier.id.as_deref()?, Some(earlier), breach)));
         }
-        *highest = offset;
+        *highest = later.rank.max(*highest);
         *earlier = entry;
         None
     }
@@ -242,12 +290,12 @@ impl Flow {
     fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, positions: &Positions) {
         // They may follow from any input, so they can be compared only if the service has had all of it.
         let has_all_input = records.count_inputs() == baseline.inputs
-            && records.input.entries.iter().all(|entry| entry.removed_early.is_none());
+            && records.input.iter().all(|entry| entry.removed_early.is_none());
         if !has_all_input {
             self.lacks_input = baseline.by_id.keys().any(|id| !records.inputs.contains_key(&**id));
             return;
         }
-        let is_finished = unfinished(records.input, positions).is_none();
+        let is_finished = unfinished(records.input.iter().copied(), positions).is_none();
         let ids: BTreeSet<&str> =
             baseline.by_id.keys().map(|id| &**id).chain(records.outputs.keys().copied()).collect();
         for id in ids.into_iter().filter(|id| !records.inputs.contains_key(id)) {
@@ -262,15 +310,19 @@ impl Flow {
     fn count_unfed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, service: &ServiceHistory) {
         // Several inputs may share an output.
         let mut other_ids = BTreeSet::new();
-        for topic in service.plan.inputs().iter().filter(|topic| **topic != self.expectation.input) {
-            let is_output = self.expectation.outputs.contains(topic);
-            let entries = service.observed.logs[topic].entries.iter().filter(|_| !is_output);
-            other_ids.extend(entries.filter_map(|entry| entry.id.as_deref()));
+        let inputs = service.plan.inputs().into_iter().map(Dataset::Topic);
+        for other in inputs.filter(|other| self.expectation.datasets().all(|own| own != *other)) {
+            other_ids
+                .extend(entries_of(other, &service.observed.logs).filter_map(|entry| entry.id.as_deref()));
         }
-        for entry in records.output_logs.iter().flat_map(|log| &log.entries) {
+        for entry in &records.output {
             // A baseline judges every id, also one that the service has made itself.
-            let is_known =
-                |id: &str| baseline.is_some() || records.inputs.contains_key(id) || other_ids.contains(id);
+            let is_known = |id: &str| {
+                baseline.is_some()
+                    || records.inputs.contains_key(id)
+                    || other_ids.contains(id)
+                    || service.plan.is_system() && feed_of(id).is_some()
+            };
             if !entry.is_committed() || entry.id.as_deref().is_some_and(is_known) {
                 continue;
             }
@@ -282,14 +334,13 @@ impl Flow {
     }
 
     fn find_split_keys(&mut self, records: &Records<'_>) {
-        for log in &records.output_logs {
-            let mut partitions = BTreeMap::new();
-            for entry in log.entries.iter().filter(|entry| entry.is_committed()) {
-                if let Some(key) = &entry.key
-                    && *partitions.entry(key).or_insert(entry.place.0) != entry.place.0
-                {
-                    self.split_keys.insert(key.clone());
-                }
+        let mut lanes = BTreeMap::new();
+        for entry in records.output.iter().filter(|entry| entry.is_committed()) {
+            let lane = entry.position.lane;
+            if let Some(key) = &entry.key
+                && *lanes.entry((entry.position.dataset(), key)).or_insert(lane) != lane
+            {
+                self.split_keys.insert(key.clone());
             }
         }
     }

@@ -5,7 +5,7 @@
 //! | `records`, `flow`, `finding` | the records of one expectation |
 //! | `baseline`, `parts` | the same, beside two runs without faults |
 //! | `excuse` | whether Kafka may have caused a finding |
-//! | `service`, `failure`, `remarks` | the service |
+//! | `service`, `system`, `failure`, `remarks` | the service |
 //! | `verdict`, `summary` | one cluster |
 //! | `outcome` | the whole run |
 
@@ -20,6 +20,7 @@ mod records;
 pub(crate) mod remarks;
 pub(crate) mod service;
 mod summary;
+mod system;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -27,4 +28,5 @@ mod verdict;
 pub(crate) use baseline::named;
 pub(crate) use outcome::{Failure, Judged, Outcome, Unjudged};
 pub(crate) use parts::excerpts;
+pub(crate) use system::accepted;
 pub(crate) use verdict::Verdict;

@@ -46,7 +46,9 @@ impl Outcome {
             Outcome::Failed(Failure::Other)
         } else if let Some(reason) = limit {
             Outcome::NotJudged(Unjudged::AtLimit(reason))
-        } else if !audit.has_requests {
+        } else if !audit.has_requests
+            && !cluster.service.as_ref().is_some_and(|service| service.plan.is_system())
+        {
             Outcome::NotJudged(Unjudged::NoRequest)
         } else {
             Outcome::Passed

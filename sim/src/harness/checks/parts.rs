@@ -132,7 +132,7 @@ pub(super) fn without(entry: &Entry, left_out: &BTreeSet<Part>) -> Output {
         }
         Value::Binary(bytes) => parts.push(("the value".to_owned(), hexadecimal(bytes, left_out))),
     }
-    Output { topic: entry.place.0.topic.name().to_owned(), parts }
+    Output { topic: entry.position.dataset().name().to_owned(), parts }
 }
 
 /// Names parts for a reader, as in "the field `at`, words 3, 4".

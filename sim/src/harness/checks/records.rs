@@ -1,13 +1,14 @@
 //! The input and the output records of one expectation, by their ids.
 
-use crate::harness::history::{Entry, Log, Logs, Positions, Removal, State};
+use crate::harness::history::{Entry, Logs, Positions, Removal, State, entries_of};
 use kafka::ids::TopicPartition;
-use simulator::scenarios::verbs::service::Expectation;
+use simulator::scenarios::verbs::expectation::Expectation;
 use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {
-    pub input: &'a Log,
-    pub output_logs: Vec<&'a Log>,
+    pub input: Vec<&'a Entry>,
+    /// The entries of each output in turn.
+    pub output: Vec<&'a Entry>,
     /// The entries with each id, in any state.
     pub inputs: BTreeMap<&'a str, Vec<&'a Entry>>,
     pub outputs: BTreeMap<&'a str, Vec<&'a Entry>>,
@@ -31,23 +32,28 @@ pub(super) fn committed<'a>(entries: &[&'a Entry]) -> Vec<&'a Entry> {
 pub(super) fn is_waiting(entry: &Entry, positions: &Positions) -> bool {
     matches!(entry.state, State::Committed | State::Open)
         && entry.removed_early.is_none()
-        && !positions.have_passed(entry.place)
+        && !positions.have_passed(entry.position)
 }
 
 /// Returns a partition of an input whose consumers are not known to have moved past its last record.
-pub(super) fn unfinished(input: &Log, positions: &Positions) -> Option<TopicPartition> {
-    input.entries.iter().find(|entry| is_waiting(entry, positions)).map(|entry| entry.place.0)
+pub(super) fn unfinished<'a>(
+    input: impl IntoIterator<Item = &'a Entry>,
+    positions: &Positions,
+) -> Option<TopicPartition> {
+    let (partition, _) = input.into_iter().find(|entry| is_waiting(entry, positions))?.position.place()?;
+    Some(partition)
 }
 
 impl<'a> Records<'a> {
     pub fn of(expectation: &Expectation, logs: &'a Logs) -> Records<'a> {
-        let input = &logs[&expectation.input];
-        let output_logs: Vec<&Log> = expectation.outputs.iter().map(|topic| &logs[topic]).collect();
+        let input: Vec<&Entry> = entries_of(expectation.input, logs).collect();
+        let output: Vec<&Entry> =
+            expectation.outputs.iter().flat_map(|output| entries_of(*output, logs)).collect();
         Records {
-            inputs: by_id(input.entries.iter()),
-            outputs: by_id(output_logs.iter().flat_map(|log| &log.entries)),
+            inputs: by_id(input.iter().copied()),
+            outputs: by_id(output.iter().copied()),
             input,
-            output_logs,
+            output,
         }
     }
 
@@ -58,7 +64,7 @@ impl<'a> Records<'a> {
 
     /// Returns one entry for each id of the input, in the order of the log: the first committed one, if there is any.
     pub fn first_inputs(&self) -> impl Iterator<Item = (&'a str, &'a Entry)> {
-        self.input.entries.iter().filter_map(|entry| {
+        self.input.iter().copied().filter_map(|entry| {
             let id = entry.id.as_deref()?;
             let own = &self.inputs[id];
             let first = own.iter().find(|one| one.is_committed()).unwrap_or(&own[0]);

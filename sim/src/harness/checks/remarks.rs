@@ -4,12 +4,12 @@ use super::baseline::named;
 use super::finding::Breach;
 use super::flow::Flow;
 use crate::harness::history::conduct::{Conduct, Series, Trouble};
-use crate::harness::history::{ClusterHistory, ServiceHistory};
+use crate::harness::history::{ClusterHistory, Entry, ServiceHistory, entries_of};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::time::{Micros, Time};
 use serde::Serialize;
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::service::Guarantee;
+use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::{Exit, InstanceId};
 use std::collections::BTreeSet;
@@ -29,6 +29,9 @@ const STORM_RATE: u64 = 100;
 /// How long a member must have received records, for the lack of a commit to be reported. It is above the default
 /// `commit.interval.ms` of Kafka Streams.
 const COMMIT_TIME: Micros = Micros(35_000_000);
+
+/// How long the command of a feed must have failed until the end, to be reported.
+const REFUSAL_TIME: Micros = Micros(30_000_000);
 
 /// The errors after which a member only has to join its group again.
 const REJOIN: [&str; 5] = [
@@ -80,6 +83,7 @@ pub(super) fn all(service: &ServiceHistory, cluster: &ClusterHistory, flows: &[F
     if service.ending.is_some() {
         if service.plan.is_fed() {
             remarks.of_work();
+            remarks.of_refusals();
         }
         remarks.of_untested();
     }
@@ -109,7 +113,8 @@ impl Remarks<'_> {
             );
             self.add(RemarkKind::Missing, None, message);
         }
-        if flow.unfed > 0 {
+        // The command of a store may print headings, and a stub may get other requests.
+        if flow.unfed > 0 && flow.expectation.outputs.iter().all(|output| output.topic().is_some()) {
             let ids: Vec<String> =
                 flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
             let message = format!(
@@ -223,7 +228,7 @@ impl Remarks<'_> {
         for instance in instances {
             let own = work.get(&instance);
             let Some((first, last)) = own.and_then(|own| own.received) else {
-                if !own.is_some_and(|own| own.has_produced) {
+                if !own.is_some_and(|own| own.has_produced) && self.may_be_idle(instance) {
                     self.add_idle(instance);
                 }
                 continue;
@@ -234,6 +239,32 @@ impl Remarks<'_> {
                 let message =
                     format!("{instance} is in a group and receives records, but never commits an offset");
                 self.add(RemarkKind::NoCommit, Some(instance), message);
+            }
+        }
+    }
+
+    /// Returns whether Trial would have seen the work of an instance that has neither received nor written a record.
+    fn may_be_idle(&self, instance: InstanceId) -> bool {
+        // A service of a system may only answer requests, or only use its servers.
+        let mut work = self.service.observed.conduct.work.iter();
+        !self.service.plan.is_system()
+            || work.any(|(other, work)| other.service == instance.service && work.is_member)
+    }
+
+    /// Reports each feed whose command has stopped succeeding, as it would if a service hung.
+    fn of_refusals(&mut self) {
+        for (feed, failure) in &self.service.observed.system.refusals {
+            let calls: Vec<&Entry> = entries_of(Dataset::Calls(*feed), &self.service.observed.logs).collect();
+            let Some(accepted) = calls.iter().rposition(|call| call.is_committed()) else { continue };
+            let since = calls[accepted].at;
+            if calls.last().is_some_and(|last| last.at >= since + REFUSAL_TIME) {
+                let message = format!(
+                    "after {time}, none of the last {ids} was accepted from {feed}; for the last, {why}",
+                    time = in_seconds(since.since(Time::ZERO)),
+                    ids = counted((calls.len() - accepted - 1) as u64, "id", "ids"),
+                    why = failure.message
+                );
+                self.add(RemarkKind::Refused, None, message);
             }
         }
     }
@@ -259,7 +290,7 @@ impl Remarks<'_> {
             self.add(RemarkKind::NoFault, None, "none of the file's faults took effect".to_owned());
         }
         let is_judged = self.cluster.audit.application.as_ref().is_some_and(|account| account.has_reports);
-        if plan.is_fed() && plan.expectations.is_empty() && !is_judged {
+        if plan.is_fed() && plan.expectations.is_empty() && !is_judged && !plan.has_check() {
             let message = "the service's output, because there is no --expect".to_owned();
             self.add(RemarkKind::NoExpectation, None, message);
         }
@@ -275,6 +306,20 @@ enum Provocation {
     Serious,
 }
 
+/// Returns whether a server was unavailable at some time from `since` on, or a paused instance may have held a lock.
+fn lacked_a_server(since: Time, incidents: &[Incident]) -> bool {
+    let mut paused = BTreeSet::new();
+    for incident in incidents {
+        match incident.what {
+            What::Unavailable { span, .. } if incident.at + span + RETRY_WINDOW >= since => return true,
+            What::Paused => _ = paused.insert(incident.instance),
+            What::Resumed if incident.at < since => _ = paused.remove(&incident.instance),
+            _ => {}
+        }
+    }
+    !paused.is_empty()
+}
+
 /// `earlier` has the incidents before the exit of `instance` at the time `at`.
 fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &Conduct) -> Provocation {
     let mut since = at - EXIT_WINDOW;
@@ -282,11 +327,18 @@ fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &C
         match incident.what {
             _ if incident.at < since => break,
             What::Started | What::Added => since = incident.at,
-            What::Resumed | What::Evicted { .. } | What::Fenced { .. } | What::TimedOut { .. } => {
+            What::Resumed
+            | What::Evicted { .. }
+            | What::Fenced { .. }
+            | What::TimedOut { .. }
+            | What::Disturbed { .. } => {
                 return Provocation::Serious;
             }
             _ => {}
         }
+    }
+    if instance.service.is_some() && lacked_a_server(since, earlier) {
+        return Provocation::Serious;
     }
     let mut retriable = BTreeSet::new();
     let is_own =

@@ -7,19 +7,26 @@ use super::finding::{Breach, Finding};
 use super::flow::{Flow, Flows, why_unreadable};
 use super::records::Records;
 use super::remarks::{self, Remark};
+use super::system::SystemVerdict;
 use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
-use kafka::ids::Topic;
 use serde::{Serialize, Serializer};
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::service::Guarantee;
+use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::simulation::incidents::What;
 use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.
-const OF_RECORDS: [Kind; 6] =
-    [Kind::AbortedInput, Kind::Lost, Kind::Differs, Kind::Duplicated, Kind::OutOfOrder, Kind::Behind];
+const OF_RECORDS: [Kind; 7] = [
+    Kind::AbortedInput,
+    Kind::Forbidden,
+    Kind::Lost,
+    Kind::Differs,
+    Kind::Duplicated,
+    Kind::OutOfOrder,
+    Kind::Behind,
+];
 
 /// The result of one entry of `expect`.
 #[derive(Clone, Debug)]
@@ -29,7 +36,7 @@ struct Checked {
     /// The number of committed input records, and of those with a committed output: in all, and in each topic.
     records: u64,
     arrived: u64,
-    arrived_in: BTreeMap<Topic, u64>,
+    arrived_in: BTreeMap<Dataset, u64>,
     /// The number of records that the result is about.
     judged: u64,
     /// The number of records whose output is wrong, possibly because Kafka has broken a guarantee.
@@ -63,12 +70,15 @@ pub(crate) struct ServiceVerdict {
     pub remarks: Vec<Remark>,
     /// What the checks have left out, and hints for a failure.
     notes: Vec<String>,
+    #[serde(flatten)]
+    system: Option<SystemVerdict>,
 }
 
 /// Returns as what a finding counts, if it counts yet.
 fn kind_of(finding: &Finding, guarantee: Guarantee, history: &ServiceHistory) -> Option<Kind> {
     let (is_passed, kind) = match finding.breach {
         Breach::Aborted => return Some(Kind::AbortedInput),
+        Breach::Forbidden(_) => return Some(Kind::Forbidden),
         Breach::Duplicated(_) => return Some(Kind::Duplicated),
         Breach::Overtaken { .. } => return Some(Kind::OutOfOrder),
         Breach::Differs(_) => return Some(Kind::Differs),
@@ -80,6 +90,8 @@ fn kind_of(finding: &Finding, guarantee: Guarantee, history: &ServiceHistory) ->
         Ending::OutOfTime { is_progressing, .. } => *is_progressing,
         // The way in which the run has ended explains what is missing.
         Ending::NeverConnected
+        | Ending::NeverListened { .. }
+        | Ending::Broken(_)
         | Ending::KeptCrashing { .. }
         | Ending::Endless { .. }
         | Ending::Stuck { .. }
@@ -117,13 +129,17 @@ fn without_violation(flow: &Flow, excused: u64, pending: u64) -> Check {
     if let Some(reason) = &flow.unreadable {
         Check::NotJudged(reason.clone())
     } else if flow.records == 0 {
-        Check::NotJudged(format!("{} has no committed record with an id", flow.expectation.input))
+        Check::NotJudged(match flow.expectation.input {
+            Dataset::Calls(feed) => format!("the command of {feed} has never succeeded"),
+            Dataset::Store(store) => format!("{store} has no id"),
+            input => format!("{input} has no committed record with an id"),
+        })
     } else if flow.lacks_input {
         let input = flow.expectation.input;
         Check::NotJudged(format!("the service could not read all that {input} has without faults"))
     } else if excused >= flow.records {
         Check::NotJudged("Kafka has broken a guarantee for every record".to_owned())
-    } else if flow.arrived == 0 && flow.derived == 0 {
+    } else if flow.arrived == 0 && flow.derived == 0 && flow.expectation.guarantee != Guarantee::Never {
         Check::NotJudged(format!("no record has reached {}", flow.outputs()))
     } else if pending > 0 {
         Check::NotJudged(format!("{} not arrived yet", counted(pending, "record has", "records have")))
@@ -142,12 +158,19 @@ impl ServiceVerdict {
             exits: if history.plan.is_test() { 0 } else { exits.count() as u64 },
             remarks: remarks::all(history, cluster, &flows.all),
             notes: Vec::new(),
+            system: None,
         };
         verdict.failures.extend(ServiceFailure::of_processes(history, &cluster.incidents));
         verdict.failures.extend(ServiceFailure::of_stall(history, &flows.all));
         let damage = Damage::of(cluster);
         for flow in &flows.all {
             verdict.add(flow, history, &damage);
+        }
+        if history.plan.is_system() {
+            let system = SystemVerdict::of(history, &damage);
+            verdict.failures.extend(system.failure(history));
+            verdict.notes.extend(system.notes(history));
+            verdict.system = Some(system);
         }
         if let (true, Some(Ending::OutOfTime { .. }), Some(partition)) =
             (flows.all.is_empty(), &history.ending, flows.unfinished)
@@ -157,6 +180,11 @@ impl ServiceVerdict {
         }
         if let Some(reason) = limit_reached(history) {
             verdict.withdraw(reason, history);
+        }
+        if let Some(Ending::Broken(failure)) = &history.ending {
+            verdict.withdraw(&failure.message, history);
+            verdict.notes.clear();
+            verdict.failures = vec![ServiceFailure::of_command(Kind::NotJudged, failure)];
         }
         verdict.add_hints(history);
         verdict.require_judgements(history);
@@ -229,7 +257,15 @@ impl ServiceVerdict {
         if let Some(baseline) = history.observed.baselines.get(&flow.expectation.to_string()) {
             self.notes.extend(baseline.left_out());
         }
-        if flow.arrived == 0 && flow.records > 0 && !flow.other_ids.is_empty() {
+        if flow.arrived > 0 || flow.records == 0 || flow.other_ids.is_empty() {
+            return;
+        }
+        if history.plan.is_system() {
+            self.notes.push(format!(
+                "{} is not empty, but has no id of a feed. Base64, compression and a UUID in 16 bytes hide an id",
+                flow.outputs()
+            ));
+        } else {
             let ids: Vec<String> =
                 flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
             self.notes.push(format!(
@@ -242,11 +278,14 @@ impl ServiceVerdict {
         }
     }
 
-    /// Takes back all that a run has shown, because Trial's own limit has disturbed the service.
+    /// Takes back all that a run has shown, because something else than a fault has disturbed the service.
     fn withdraw(&mut self, reason: &str, history: &ServiceHistory) {
         let has_failed = !self.failures.is_empty();
         self.failures.clear();
         self.remarks.clear();
+        if let Some(system) = &mut self.system {
+            system.withdraw(reason);
+        }
         for checked in &mut self.expectations {
             checked.result = Check::NotJudged(reason.to_owned());
         }
@@ -283,6 +322,15 @@ impl ServiceVerdict {
                 self.failures.push(ServiceFailure::new(Kind::NotJudged, message, None));
             }
         }
+        if self.expectations.is_empty()
+            && let Some(reason) = self.system.as_ref().and_then(SystemVerdict::why_not_checked)
+        {
+            self.failures.push(ServiceFailure::new(
+                Kind::NotJudged,
+                format!("the check was not judged: {reason}"),
+                None,
+            ));
+        }
     }
 
     /// Returns a line for each failure.
@@ -302,6 +350,7 @@ impl ServiceVerdict {
     /// Returns a clause for each expectation, and for each figure that most runs have.
     pub fn totals(&self) -> Vec<String> {
         let mut clauses: Vec<String> = self.expectations.iter().map(Checked::clause).collect();
+        clauses.extend(self.system.iter().flat_map(SystemVerdict::clauses));
         clauses.extend(
             self.remarks.iter().filter(|remark| remark.is_total()).map(|remark| remark.message.clone()),
         );

@@ -2,9 +2,13 @@
 //! which faults hit it.
 
 use super::account::{AFTERMATH, Account, IN_FLIGHT};
+use super::route::{Route, Touch};
 use super::wording::{Actor, Event, is_forced_expiry, seconds, stall};
 use super::{mistake, reported};
 use crate::harness::checks::failure::{Kind, ServiceFailure};
+use crate::harness::checks::finding::Finding;
+use crate::harness::checks::flow::Flows;
+use crate::harness::checks::named;
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::audit::RecordFailure;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Stall, Traffic};
@@ -12,6 +16,7 @@ use kafka::collections::SharedSort;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
+use simulator::observers::trace::layout::few;
 use simulator::simulation::incidents::{Incident, What};
 
 /// The most incidents in an explanation.
@@ -39,23 +44,58 @@ pub(crate) struct Explanation {
 impl Explanation {
     /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
     pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
-        let Some((finding, input)) =
-            failure.finding.as_ref().and_then(|finding| Some((finding, finding.input?)))
-        else {
+        let Some(finding) = failure.finding.as_ref().filter(|finding| finding.input.is_some()) else {
             return Some(Explanation::of_process(failure, cluster));
         };
+        let service = cluster.service.as_ref().expect("a failure is about a service");
         let traffic = cluster.recording.as_ref()?.traffic(&mistake::followed(finding))?;
-        let mut account = mistake::account(finding, input, &traffic, cluster);
+        let route = service.plan.is_system().then(|| Route::of(finding, service, cluster));
+        let mut explanation = match &route {
+            Some(route) if !route.stays_in_kafka() || traffic.followed.place.is_none() => {
+                Explanation { events: route.events(&traffic), remark: route.remark(&traffic), mistake: None }
+            }
+            _ => Explanation::within_kafka(failure, finding, route.as_ref(), &traffic, cluster),
+        };
+        explanation.events.shared_sort_by_key(|event| event.at);
+        if failure.kind == Kind::Behind {
+            explanation.add_last_fatal_error(cluster);
+        }
+        // A marker is long, and the message of the failure has it.
+        if route.is_some() {
+            let remark = explanation.remark.as_mut().filter(|remark| !remark.starts_with(&*finding.id));
+            let texts = explanation.events.iter_mut().map(|event| &mut event.text);
+            for text in texts.chain(&mut explanation.mistake).chain(remark) {
+                *text = text.replace(&*finding.id, "it");
+            }
+        }
+        Some(explanation)
+    }
+
+    /// Explains a record whose input and outputs are topics.
+    fn within_kafka(
+        failure: &ServiceFailure,
+        finding: &Finding,
+        route: Option<&Route<'_>>,
+        traffic: &Traffic,
+        cluster: &ClusterHistory,
+    ) -> Explanation {
+        let input = traffic.followed.place.expect("the input is a record");
+        let mut account = mistake::account(finding, input, traffic, cluster);
         account.is_lost = failure.kind == Kind::Lost;
         // If no record at all has arrived, the expectation may be wrong, and not the service.
         if failure.has_no_output && account.remark.is_some() {
             account.mistake = None;
         }
-        let mut explanation = Explanation::of_record(account, &traffic, cluster);
-        if failure.kind == Kind::Behind {
-            explanation.add_last_fatal_error(cluster);
+        let shown = account.shown.iter().map(|index| &traffic.exchanges[*index]);
+        let touches: Vec<Touch> = shown.filter_map(|one| Some((one.at, one.instance?))).collect();
+        for incident in route.map_or(Vec::new(), |route| route.faults_of_servers(&touches)) {
+            account.events.push(Event::of_incident(incident, cluster));
         }
-        Some(explanation)
+        let mut explanation = Explanation::of_record(account, traffic, cluster);
+        explanation
+            .events
+            .dedup_by(|one, other| route.is_some() && (one.at, &one.text) == (other.at, &other.text));
+        explanation
     }
 
     /// Lists the last injected error that clients do not retry. It can stop a service that then sends no request.
@@ -86,7 +126,9 @@ impl Explanation {
     fn of_process(failure: &ServiceFailure, cluster: &ClusterHistory) -> Explanation {
         let is_own = |incident: &&Incident| {
             incident.what != What::Started
-                && (failure.instance.is_none() || incident.instance == failure.instance)
+                && (failure.instance.is_none()
+                    || incident.instance == failure.instance
+                    || matches!(incident.what, What::Unavailable { .. }))
         };
         let (exits, faults): (Vec<_>, Vec<_>) = cluster
             .incidents
@@ -101,7 +143,8 @@ impl Explanation {
         }
         listed.shared_sort_by_key(|incident| incident.at);
         let events = listed.into_iter().map(|incident| Event::of_incident(incident, cluster)).collect();
-        Explanation { events, remark: None, mistake: None }
+        let remark = (failure.kind == Kind::KeepsCrashing).then(|| first_without_output(cluster)).flatten();
+        Explanation { events, remark, mistake: None }
     }
 
     fn of_record(mut account: Account, traffic: &Traffic, cluster: &ClusterHistory) -> Explanation {
@@ -168,6 +211,24 @@ impl Explanation {
         let mistake = self.mistake.iter().map(|mistake| format!("the mistake: {mistake}"));
         events.chain(self.remark.clone()).chain(mistake).collect()
     }
+}
+
+/// Names the first record of each input that has no output. A service that keeps crashing may be unable to handle one.
+fn first_without_output(cluster: &ClusterHistory) -> Option<String> {
+    let mut clauses = Vec::new();
+    for flow in Flows::of(cluster.service.as_ref()?).all {
+        let Some(first) = flow.findings.iter().find(|one| one.breach.is_passed() == Some(false)) else {
+            continue;
+        };
+        let Some((partition, offset)) = first.input.and_then(|input| input.place()) else { continue };
+        let input = flow.expectation.input;
+        let all = if flow.arrived == 0 { ", none of which has one" } else { "" };
+        let clause = format!("{} at offset {offset} of {partition} (of {input}{all})", named(&first.id));
+        if !clauses.contains(&clause) {
+            clauses.push(clause);
+        }
+    }
+    (!clauses.is_empty()).then(|| format!("first without an output: {}", few(&clauses, "; ")))
 }
 
 fn last<T>(all: &[T], count: usize) -> &[T] {

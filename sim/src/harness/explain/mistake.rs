@@ -5,7 +5,7 @@ use super::wording::{Actor, seconds};
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
 use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Traffic};
-use crate::harness::history::{ClusterHistory, Entry as LogEntry, Place, Removal};
+use crate::harness::history::{ClusterHistory, Entry as LogEntry, Place, Position, Removal};
 use kafka::ids::{Offset, Topic};
 use kafka::messages::ApiKey;
 use kafka::messages::fetch::IsolationLevel;
@@ -13,6 +13,7 @@ use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::Time;
 use simulator::observers::checkers::share::account::{Entry, Fate};
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::incidents::What;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
@@ -24,10 +25,10 @@ const MEMBER_SINCE: i16 = 3;
 pub(super) fn followed(finding: &Finding) -> Followed {
     let others =
         if let Breach::Overtaken { by, .. } = &finding.breach { vec![by.clone()] } else { Vec::new() };
-    Followed { id: finding.id.clone(), place: finding.input, others }
+    Followed { id: finding.id.clone(), place: finding.input.and_then(Position::place), others }
 }
 
-/// `input` is the place of the finding's record.
+/// `input` is the place of the finding's record. Its outputs must be topics too.
 pub(super) fn account(
     finding: &Finding,
     input: Place,
@@ -38,7 +39,8 @@ pub(super) fn account(
     let mut account = match &finding.breach {
         Breach::Missing { is_passed } => selection.of_missing(*is_passed),
         Breach::Duplicated(copies) => selection.of_duplicate(copies),
-        Breach::Overtaken { by, output, later } => selection.of_overtaken(by, (*output, *later)),
+        Breach::Overtaken { by, later } => selection.of_overtaken(by, *later),
+        Breach::Forbidden(_) => Account { shows_earlier_faults: false, ..selection.of_difference() },
         Breach::Aborted => selection.of_aborted(),
         Breach::Differs(_) | Breach::EndsDifferently { .. } => selection.of_difference(),
     };
@@ -59,14 +61,11 @@ struct Selection<'a> {
 }
 
 impl Selection<'_> {
-    /// Returns the record that the history has at a place.
-    fn entry_at(&self, place: Place) -> &LogEntry {
+    /// Returns the record that the history has at a position.
+    fn entry_at(&self, position: Position) -> &LogEntry {
         let logs = &self.cluster.service.as_ref().expect("a finding is about a service").observed.logs;
-        logs[&place.0.topic]
-            .entries
-            .iter()
-            .rfind(|entry| entry.place == place)
-            .expect("a finding has its records")
+        let mut entries = logs[&position.dataset()].entries.iter();
+        entries.rfind(|entry| entry.position == position).expect("a finding has its records")
     }
 
     fn fetches(&self) -> Vec<usize> {
@@ -76,7 +75,9 @@ impl Selection<'_> {
     /// Returns the requests that have sent an id to an output of the expectation.
     fn writes(&self, id: &str) -> Vec<usize> {
         let mut writes = self.traffic.writes(id);
-        writes.retain(|write| self.finding.outputs.contains(&self.traffic.produced(*write).partition.topic));
+        let is_output =
+            |topic| self.finding.outputs.iter().any(|output| output.whole() == Dataset::Topic(topic));
+        writes.retain(|write| is_output(self.traffic.produced(*write).partition.topic));
         writes
     }
 
@@ -143,7 +144,9 @@ impl Selection<'_> {
         account.shown.extend(self.traffic.passing_commit());
         let commit = self.traffic.passing_commit().filter(|_| writes.is_empty() && !fetches.is_empty());
         let has_ended = commit.is_some_and(|commit| self.has_ended_after(commit));
-        if self.entry_at(self.input).removed_early == Some(Removal::Deletion) && writes.is_empty() {
+        if self.entry_at(Position::of_record(self.input)).removed_early == Some(Removal::Deletion)
+            && writes.is_empty()
+        {
             let remark =
                 format!("{id} was deleted from {input} before the service had finished it; see retention.ms");
             return Account { remark: Some(remark), ..account };
@@ -259,11 +262,13 @@ impl Selection<'_> {
     }
 
     /// Returns the request that has written each copy, as far as one is found, in the order of the requests.
-    fn writers(&self, id: &str, copies: &[Place]) -> Vec<usize> {
+    fn writers(&self, id: &str, copies: &[Position]) -> Vec<usize> {
         let mut left = self.writes(id);
         let mut found = Vec::new();
-        for &(partition, offset) in copies {
-            let (base_offset, crc) = self.entry_at((partition, offset)).batch;
+        for copy in copies {
+            let ((partition, _), record) =
+                copy.place().zip(self.entry_at(*copy).in_kafka).expect("a copy is a record");
+            let (base_offset, crc) = record.batch;
             let position = |is_it: &dyn Fn(&Produced) -> bool| {
                 left.iter().position(|index| {
                     self.traffic.produced(*index).partition == partition
@@ -305,7 +310,7 @@ impl Selection<'_> {
                 || self.traffic.end_after(index).is_some_and(is_committed))
     }
 
-    fn of_duplicate(&self, copies: &[Place]) -> Account {
+    fn of_duplicate(&self, copies: &[Position]) -> Account {
         let [first, second, ..] = self.writers(&self.finding.id, copies)[..] else {
             return Account {
                 shown: [self.fetches(), self.writes(&self.finding.id)].concat(),
@@ -427,8 +432,8 @@ impl Selection<'_> {
         Some((commit, what))
     }
 
-    /// `later` is the place of the first output of the record `by`.
-    fn of_overtaken(&self, by: &str, later: Place) -> Account {
+    /// `later` is the position of the first output of the record `by`.
+    fn of_overtaken(&self, by: &str, later: Position) -> Account {
         let own = self.writes(&self.finding.id);
         let written =
             own.iter().copied().rfind(|index| self.traffic.exchanges[*index].result == Some(Ok(())));

@@ -103,7 +103,7 @@ impl Report {
             explanation = explanation.map(Explanation::without_mistake);
         }
         let mut lines = explanation.as_ref().map_or(Vec::new(), Explanation::lines);
-        if may_be_intended && failure.kind != Kind::OutOfOrder {
+        if may_be_intended && !matches!(failure.kind, Kind::OutOfOrder | Kind::Forbidden) {
             lines.push(format!("{FAILS_WITHOUT_FAULTS}; {OTHER_GUARANTEES}"));
         } else if fails_without_faults {
             lines.push(FAILS_WITHOUT_FAULTS.to_owned());
@@ -182,6 +182,9 @@ fn is_fatal(incident: &Incident) -> bool {
 
 /// Returns the end of the output of the instances that may show the cause of a failure.
 fn output(failure: &ServiceFailure, history: &History) -> Vec<String> {
+    if let Some(last_lines) = &failure.output {
+        return quoted("the command", last_lines);
+    }
     let shows_all = matches!(failure.kind, Kind::Behind | Kind::NotJudged);
     let mut lines = Vec::new();
     for printed in history.printed.iter().filter(|one| shows_all || failure.instance == Some(one.instance)) {
@@ -189,14 +192,17 @@ fn output(failure: &ServiceFailure, history: &History) -> Vec<String> {
             Kind::CommandFailed => "the command".to_owned(),
             _ => printed.instance.to_string(),
         };
-        if printed.last_lines.is_empty() {
-            lines.push(format!("{name} printed nothing"));
-        } else {
-            lines.push(format!("the output of {name} ends with:"));
-            lines.extend(printed.last_lines.iter().map(|line| format!("| {}", line.replace('\t', "    "))));
-        }
+        lines.extend(quoted(&name, &printed.last_lines));
     }
     lines
+}
+
+fn quoted(name: &str, last_lines: &[String]) -> Vec<String> {
+    if last_lines.is_empty() {
+        return vec![format!("{name} printed nothing")];
+    }
+    let lines = last_lines.iter().map(|line| format!("| {}", line.replace('\t', "    ")));
+    [format!("the output of {name} ends with:")].into_iter().chain(lines).collect()
 }
 
 /// Returns the last line that an instance has printed, if it has never worked and its output is not shown anyway.

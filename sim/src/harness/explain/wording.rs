@@ -8,10 +8,11 @@ use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::Time;
 use serde::{Serialize, Serializer};
-use simulator::base::nodes::{CLIENT_PREFIX, INSTANCE_PREFIX};
-use simulator::observers::trace::layout::offset_range;
+use simulator::base::nodes::CLIENT_PREFIX;
+use simulator::observers::trace::layout::{counted, offset_range};
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
+use simulator::simulation::system::{Caller, Direction, Transfer};
 use std::fmt;
 use std::sync::Arc;
 
@@ -37,7 +38,7 @@ impl Actor {
     /// Returns the name in the column of a story.
     pub fn node_name(&self) -> String {
         match self {
-            Actor::Instance(instance) => format!("{INSTANCE_PREFIX}{}", instance.0),
+            Actor::Instance(instance) => instance.node_name(),
             Actor::Client(id) => format!("{CLIENT_PREFIX}{id}"),
             Actor::Test => "test".to_owned(),
             Actor::Coordinator => "coordinator".to_owned(),
@@ -160,4 +161,23 @@ pub(super) fn seconds(at: Time) -> String {
 /// Returns a stall in words, as the predicate of a sentence.
 pub(crate) fn stall(millis: u64) -> String {
     format!("stalls for {millis} ms")
+}
+
+/// Returns the line of a story for a transfer with ids, with the instance in whose column it stands.
+pub(crate) fn story_of_transfer(transfer: &Transfer) -> Option<(InstanceId, String)> {
+    let Transfer { caller, server, callee, direction, ids, .. } = transfer;
+    let mut what = named(ids.first()?);
+    if ids.len() > 1 {
+        what += &format!(" and {}", counted(ids.len() as u64 - 1, "more id", "more ids"));
+    }
+    match (caller, direction) {
+        (Caller::Instance(instance), Direction::Request) => {
+            Some((*instance, format!("sends {what} to {server}")))
+        }
+        (Caller::Instance(instance), Direction::Reply) => {
+            Some((*instance, format!("gets {what} from {server}")))
+        }
+        (Caller::Feed(feed), Direction::Request) => Some(((*callee)?, format!("gets {what} from {feed}"))),
+        (Caller::Feed(_), Direction::Reply) => None,
+    }
 }

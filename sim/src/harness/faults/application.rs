@@ -1,7 +1,8 @@
 //! The random faults that reach an application's own code: errors, evictions, fencing, transaction timeouts, and the
 //! faults of instances. Each is aimed at a request that the real clients have sent before.
 
-use super::steps::{CLIENTS, node, requests, seconds, wait};
+use super::servers::ServerUsage;
+use super::steps::{CLIENTS, node, requests, seconds, to_instance, wait};
 use crate::harness::cluster::{Cluster, Replication, Requested};
 use kafka::ids::Topic;
 use kafka::messages::ApiKey;
@@ -10,11 +11,13 @@ use kafka::messages::ApiKey::{
     OffsetCommit, Produce, ShareAcknowledge, ShareFetch, SyncGroup, TxnOffsetCommit,
 };
 use kafka::messages::produce::Acks;
-use kafka::time::Micros;
+use kafka::time::{Micros, Time};
+use simulator::base::part_name::PartName;
 use simulator::scenarios::step::{InstanceStep, Messages, Respond, Step, Victim};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
 use simulator::simulation::client_timeouts::ClientTimeouts;
+use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first version of TxnOffsetCommit that Kafka answers with COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
@@ -29,6 +32,7 @@ pub(crate) struct Usage {
     written: BTreeMap<Topic, BTreeSet<Topic>>,
     /// Whether a Produce request had `acks=0` or `acks=1`.
     has_weak_acks: bool,
+    pub servers: ServerUsage,
 }
 
 impl Usage {
@@ -71,12 +75,34 @@ pub(super) struct Circumstances<'a> {
     /// The replication of each topic that the clients write to.
     pub written: Vec<(Topic, Replication)>,
     pub has_authorizer: bool,
-    /// The number of instances that faults may hit.
-    pub instances: u16,
+    /// The instances that faults may hit.
+    pub instances: &'a [InstanceId],
+    /// The services that can have a further instance.
+    pub addable: Vec<Option<PartName>>,
+    pub now: Time,
 }
 
 impl<'a> Circumstances<'a> {
-    pub fn of(usage: &'a Usage, cluster: &dyn Cluster, instances: u16) -> Circumstances<'a> {
+    /// The services in `single` cannot run twice, because they would need the same port of the machine.
+    pub fn of(
+        usage: &'a Usage,
+        cluster: &dyn Cluster,
+        instances: &'a [InstanceId],
+        single: &[PartName],
+    ) -> Circumstances<'a> {
+        let mut addable: Vec<Option<PartName>> = instances.iter().map(|instance| instance.service).collect();
+        addable.dedup();
+        // A further copy of a service outside any group would repeat all its work.
+        let is_member = |service: PartName| {
+            cluster
+                .observations()
+                .conduct
+                .work
+                .iter()
+                .any(|(id, work)| id.service == Some(service) && work.is_member)
+        };
+        addable
+            .retain(|service| service.is_none_or(|service| is_member(service) && !single.contains(&service)));
         Circumstances {
             usage,
             timeouts: cluster.activity().timeouts,
@@ -87,6 +113,8 @@ impl<'a> Circumstances<'a> {
                 .collect(),
             has_authorizer: cluster.has_authorizer(),
             instances,
+            addable,
+            now: cluster.now(),
         }
     }
 
@@ -98,11 +126,16 @@ impl<'a> Circumstances<'a> {
     /// Returns whether a transaction may be aborted before it has timed out. Only a restarted service can resume one.
     fn may_end_transaction(&self) -> bool {
         let timeouts = &self.timeouts;
-        !if self.instances > 0 {
-            timeouts.relies_on_transactions()
+        if self.instances.is_empty() {
+            !timeouts.has_raised_transaction_timeout()
         } else {
-            timeouts.has_raised_transaction_timeout()
+            !timeouts.relies_on_transactions()
         }
+    }
+
+    /// Returns whether the sessions and transactions of a paused instance may time out at once.
+    pub fn may_expire(&self) -> bool {
+        self.may_end_session() && (self.timeouts.transaction == Micros::ZERO || self.may_end_transaction())
     }
 
     /// Returns the written topics for which a leader can give an error, or `None` if that does not depend on the topic.
@@ -254,17 +287,17 @@ const WEIGHTS: &[(Kind, u32)] = &[
 impl Kind {
     fn is_possible(self, circumstances: &Circumstances<'_>) -> bool {
         let usage = circumstances.usage;
-        let has_instances = circumstances.instances > 0;
+        let has_instances = !circumstances.instances.is_empty();
+        let can_add = !circumstances.addable.is_empty();
         let occurs = |moment| match moment {
             Before(api) | After(api) => usage.expects(api),
             Now => true,
         };
         match self {
-            Kind::Kill(at) | Kind::KillInRebalance(at) | Kind::Stop(at) | Kind::Pause(at) => {
-                has_instances && occurs(at)
-            }
+            Kind::Kill(at) | Kind::Stop(at) | Kind::Pause(at) => has_instances && occurs(at),
+            Kind::KillInRebalance(at) => can_add && occurs(at),
             // Without a group, a further copy would not take over partitions, but repeat all the work.
-            Kind::Add => has_instances && circumstances.timeouts.has_member,
+            Kind::Add => can_add && circumstances.timeouts.has_member,
             Kind::Evict(at) => occurs(at) && usage.has_members() && circumstances.may_end_session(),
             Kind::Fence(at) | Kind::TimeOut(at) => {
                 occurs(at) && usage.expects(EndTxn) && circumstances.may_end_transaction()
@@ -297,11 +330,9 @@ pub(super) fn steps(draw: Draw, name: &str, circumstances: &Circumstances<'_>) -
         return None;
     }
     let between = |least, most| seconds(draw.between(2, least, most));
-    let instance = |moment: Moment| InstanceStep {
-        instance: (moment == Now).then(|| draw.between(3, 1, instances.into()) as u16),
-        before: moment.before(),
-        after: moment.after(),
-        ..InstanceStep::default()
+    let instance = |moment: Moment| match moment {
+        Now => to_instance(draw.of(3, instances)),
+        _ => InstanceStep { before: moment.before(), after: moment.after(), ..InstanceStep::default() },
     };
     let client = |moment: Moment| Victim {
         of: None,
@@ -321,17 +352,21 @@ pub(super) fn steps(draw: Draw, name: &str, circumstances: &Circumstances<'_>) -
             ..refuse_all(api, error)
         }
     };
-    let add =
-        || Step::AddInstance(InstanceStep { span: Some(Span(between(8, 12))), ..InstanceStep::default() });
+    let add = || {
+        let service = draw.of(6, &circumstances.addable);
+        Step::AddInstance(InstanceStep {
+            service,
+            span: Some(Span(between(8, 12))),
+            ..InstanceStep::default()
+        })
+    };
     Some(match draw.weighed(1, &possible) {
         Kind::Kill(at) => vec![Step::KillInstance(instance(at)), wait(seconds(2))],
         Kind::KillInRebalance(at) => vec![Step::KillInstance(instance(at)), add(), wait(seconds(4))],
         Kind::Stop(at) => vec![Step::StopInstance(instance(at)), wait(seconds(2))],
         Kind::Pause(at) => {
             let span = between(5, 8);
-            let has_transactions = circumstances.timeouts.transaction > Micros::ZERO;
-            let expire =
-                circumstances.may_end_session() && (!has_transactions || circumstances.may_end_transaction());
+            let expire = circumstances.may_expire();
             let pause = InstanceStep { span: Some(Span(span)), expire, ..instance(at) };
             vec![Step::PauseInstance(pause), wait(span)]
         }
@@ -378,7 +413,8 @@ mod tests {
     }
 
     /// Returns the circumstances of a group's members that write to one topic, in a cluster that allows every error.
-    fn of_members(usage: &Usage, instances: u16) -> Circumstances<'_> {
+    fn of_members(usage: &Usage, count: usize) -> Circumstances<'_> {
+        const INSTANCES: &[InstanceId] = &[InstanceId::of_command(1), InstanceId::of_command(2)];
         Circumstances {
             usage,
             timeouts: ClientTimeouts {
@@ -388,7 +424,9 @@ mod tests {
             },
             written: vec![(Topic::new("out"), Replication { replicas: 3, min_insync_replicas: 2 })],
             has_authorizer: true,
-            instances,
+            instances: &INSTANCES[..count],
+            addable: vec![None; count.min(1)],
+            now: Time::ZERO,
         }
     }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 const EXPIRE_ON_EXIT: &str = "expire_on_exit";
 
 /// The kinds of random faults. Each but the last is the verb of a step that begins such a fault.
-pub(super) const KINDS: [&str; 21] = [
+pub(super) const KINDS: [&str; 29] = [
     "kill_instance",
     "stop_instance",
     "pause_instance",
@@ -30,6 +30,14 @@ pub(super) const KINDS: [&str; 21] = [
     "delay",
     "drop",
     "delete_znode",
+    "lose_request",
+    "lose_reply",
+    "answer_503",
+    "delay_connection",
+    "kill_caller",
+    "pause_caller",
+    "refuse_connections",
+    "kill_server",
     EXPIRE_ON_EXIT,
 ];
 
@@ -64,7 +72,13 @@ impl Chaos {
 
     /// Returns whether a fault with these steps may be injected.
     pub(super) fn allows(&self, steps: &[Step]) -> bool {
-        steps.iter().all(|step| !self.without.contains(step.verb()))
+        // Who leaves out the kills or the pauses of instances wants none at a reply either.
+        let general = |step: &Step| match step {
+            Step::KillCaller(_) => "kill_instance",
+            Step::PauseCaller(_) => "pause_instance",
+            _ => step.verb(),
+        };
+        steps.iter().all(|step| !self.without.contains(step.verb()) && !self.without.contains(general(step)))
     }
 
     pub(super) fn allows_expiry_on_exit(&self) -> bool {

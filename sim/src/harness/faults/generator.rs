@@ -7,12 +7,14 @@ use super::application::{self, Circumstances, Usage};
 use super::chaos::Chaos;
 use super::outages;
 use super::profile::Profile;
+use super::servers::Servers;
 use super::steps::{self, CLIENTS, Direction, link, node, requests, restart};
-use crate::harness::plan::{Role, ServicePlan, Setup};
+use crate::harness::plan::{ServicePlan, Setup};
 use crate::host::Clock;
 use kafka::era::Release;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
+use simulator::base::part_name::PartName;
 use simulator::scenarios::condition::Condition;
 use simulator::scenarios::eras::has_quorum;
 use simulator::scenarios::problem::Problem;
@@ -23,6 +25,7 @@ use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::{Draw, Draws, Purpose};
 use simulator::search::explore::profile::Profile as ClusterProfile;
+use simulator::simulation::instances::InstanceId;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Kind {
@@ -102,8 +105,11 @@ pub(crate) struct Generator {
     has_zookeeper: bool,
     /// How many of ten faults reach the application's own code.
     for_application: u64,
-    /// The number of instances that faults may hit.
-    pub(super) instances: u16,
+    /// The instances that faults may hit.
+    pub(super) instances: Vec<InstanceId>,
+    /// The services that have a port of the machine, and therefore only one instance.
+    pub(super) single: Vec<PartName>,
+    killable: Vec<PartName>,
     /// How long a fault may last that is meant to reach the clients' default timeouts.
     longest_outage: Micros,
 }
@@ -127,6 +133,8 @@ impl Generator {
         };
         let era = &setup.era;
         let service = ServicePlan::of(ready);
+        let system = service.as_ref().and_then(|service| service.system.clone()).unwrap_or_default();
+        let listening = system.services.iter().filter(|service| service.listens && clock == Clock::Real);
         let has_zookeeper = !has_quorum(ready.scenario(), era);
         let mut faults = Generator {
             chaos: chaos.clone(),
@@ -136,10 +144,18 @@ impl Generator {
             controllers: if has_zookeeper { Vec::new() } else { ready.names.controllers.clone() },
             has_zookeeper,
             for_application,
-            instances: match service.as_ref().map(|service| service.role) {
-                Some(Role::Service { instances }) => instances,
-                Some(Role::Test) | None => 0,
-            },
+            instances: service
+                .iter()
+                .filter(|service| !service.is_test())
+                .flat_map(|service| service.instances.clone())
+                .collect(),
+            single: listening.map(|service| service.name).collect(),
+            killable: system
+                .servers
+                .iter()
+                .filter(|server| server.killable)
+                .map(|server| server.name)
+                .collect(),
             longest_outage: service
                 .filter(|service| service.is_fed() && for_application > 0 && clock == Clock::Virtual)
                 .map_or(Micros::ZERO, |service| Micros(service.span.0 / 2)),
@@ -206,8 +222,20 @@ impl Generator {
     }
 
     fn draw_steps(&self, draw: Draw, name: &str, circumstances: &Circumstances<'_>) -> Option<Vec<Step>> {
-        if let Some(outage) = outages::steps(draw, self.longest_outage, &self.brokers, self.instances) {
+        if let Some(outage) = outages::steps(draw, self.longest_outage, &self.brokers, &self.instances) {
             return Some(outage);
+        }
+        let servers = Servers {
+            usage: &circumstances.usage.servers,
+            killable: &self.killable,
+            may_expire: circumstances.may_expire(),
+            now: circumstances.now,
+        };
+        if self.for_application > 0
+            && draw.one_in(20, 2)
+            && let Some(at_server) = servers.steps(draw)
+        {
+            return Some(at_server);
         }
         if draw.in_ten(9, self.for_application)
             && let Some(aimed) = application::steps(draw, name, circumstances)
@@ -337,10 +365,13 @@ mod tests {
             controllers: vec!["controller-100".to_owned()],
             has_zookeeper: true,
             for_application: 7,
-            instances: 2,
+            instances: vec![InstanceId::of_command(1), InstanceId::of_command(2)],
+            single: Vec::new(),
+            killable: vec!["db".parse().unwrap()],
             longest_outage: steps::seconds(600),
         };
         let mut usage = Usage::default();
+        usage.servers = crate::harness::faults::servers::tests::usage(true, &["id"]);
         for api in ApiKey::ALL.iter() {
             usage.add(Requested { api: *api, version: 3, acks: None, written: Vec::new() });
         }
@@ -350,7 +381,9 @@ mod tests {
             timeouts: ClientTimeouts { has_member: true, ..ClientTimeouts::default() },
             written: vec![(Topic::new("a"), replication(1)), (Topic::new("b"), replication(2))],
             has_authorizer: true,
-            instances: 2,
+            instances: &generator.instances,
+            addable: vec![None],
+            now: kafka::time::Time::ZERO,
         };
         (0..2000).map(|number| generator.steps(number, &circumstances, is_stalled).unwrap()).collect()
     }

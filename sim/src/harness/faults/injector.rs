@@ -8,6 +8,7 @@ use crate::harness::history::Fault;
 use kafka::time::Time;
 use simulator::scenarios::run::live::TIME_FOR_MESSAGES;
 use simulator::scenarios::step::Step;
+use simulator::simulation::system::Transfer;
 
 /// The distance between the numbers of the first faults of two series.
 const SERIES: u32 = 1 << 16;
@@ -42,6 +43,10 @@ impl<'a> Injector<'a> {
         }
     }
 
+    pub fn on_transfer(&mut self, transfer: &Transfer, now: Time) {
+        self.usage.servers.add(transfer, &self.generator.instances, now);
+    }
+
     /// Returns when the next fault begins, if that is known.
     pub fn due(&self) -> Time {
         self.pause.map_or(Time::NEVER, |pause| pause.ends)
@@ -71,7 +76,8 @@ impl<'a> Injector<'a> {
         if now < pause.ends {
             return None;
         }
-        let circumstances = Circumstances::of(&self.usage, cluster, self.generator.instances);
+        let circumstances =
+            Circumstances::of(&self.usage, cluster, &self.generator.instances, &self.generator.single);
         let Some(steps) = self.generator.steps(number, &circumstances, is_stalled).map(allowing_no_effect)
         else {
             pause.ends = now + self.generator.pause_before(number);

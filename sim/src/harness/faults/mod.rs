@@ -7,6 +7,7 @@ mod injector;
 mod outages;
 mod profile;
 mod schedule;
+mod servers;
 mod settings;
 pub(super) mod steps;
 

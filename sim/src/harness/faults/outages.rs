@@ -1,11 +1,12 @@
 //! The random faults that outlast the clients' default timeouts. They are used only in virtual time, where waiting
 //! costs almost nothing.
 
-use super::steps::{CLIENTS, Direction, cut, link, seconds, wait};
+use super::steps::{CLIENTS, Direction, cut, link, seconds, to_instance, wait};
 use kafka::time::Micros;
 use simulator::scenarios::step::{InstanceStep, Step};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
+use simulator::simulation::instances::InstanceId;
 
 /// One fault in this many is an outage.
 const ONE_IN: u64 = 12;
@@ -15,7 +16,12 @@ const ONE_IN: u64 = 12;
 const SECONDS: [u64; 5] = [35, 50, 65, 125, 305];
 
 /// Returns the steps of an outage of at most `longest`, if `draw` chooses one.
-pub(super) fn steps(draw: Draw, longest: Micros, brokers: &[String], instances: u16) -> Option<Vec<Step>> {
+pub(super) fn steps(
+    draw: Draw,
+    longest: Micros,
+    brokers: &[String],
+    instances: &[InstanceId],
+) -> Option<Vec<Step>> {
     let possible: Vec<u64> =
         SECONDS.into_iter().filter(|seconds| seconds * 1000 <= longest.millis()).collect();
     if possible.is_empty() || !draw.one_in(13, ONE_IN) {
@@ -26,8 +32,7 @@ pub(super) fn steps(draw: Draw, longest: Micros, brokers: &[String], instances: 
     Some(match draw.up_to(15, 3) {
         0 => cut(link(&[CLIENTS], &[draw.of(16, &brokers)]), Direction::Both, span),
         1 => {
-            let instance = Some(draw.between(16, 1, instances.into()) as u16);
-            let pause = InstanceStep { instance, span: Some(Span(span)), ..InstanceStep::default() };
+            let pause = InstanceStep { span: Some(Span(span)), ..to_instance(draw.of(16, instances)) };
             vec![Step::PauseInstance(pause), wait(span)]
         }
         _ => cut(link(&[CLIENTS], &brokers), Direction::Both, span),
@@ -45,7 +50,14 @@ mod tests {
         let spans = |seconds: i64| -> BTreeSet<String> {
             let draws = Draws::new(1);
             let longest = Micros::from_millis(seconds * 1000);
-            let outage = |number| steps(draws.about(Purpose::Fault, number), longest, &["b".into()], 2);
+            let outage = |number| {
+                steps(
+                    draws.about(Purpose::Fault, number),
+                    longest,
+                    &["b".into()],
+                    &[InstanceId::of_command(1)],
+                )
+            };
             (0..300)
                 .filter_map(outage)
                 .map(|steps| serde_json::json!(steps[1])["run_for"].as_str().unwrap().into())

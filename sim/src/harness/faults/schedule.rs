@@ -4,7 +4,7 @@ use super::chaos::Chaos;
 use super::profile::Profile;
 use super::{settings, steps};
 use crate::harness::history::Fault;
-use crate::harness::plan::{Plan, Role, Setup, with_service};
+use crate::harness::plan::{Plan, ServicePlan, Setup, with_service};
 use crate::host::Date;
 use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
@@ -58,13 +58,16 @@ pub(crate) enum Timing {
 
 impl Timing {
     /// Returns the steps that follow the start of the service.
-    fn steps(self, role: Role) -> Vec<Step> {
-        let (Timing::Shifted, Role::Service { instances }) = (self, role) else { return Vec::new() };
+    fn steps(self, service: &ServicePlan) -> Vec<Step> {
+        if self == Timing::Usual || service.is_test() {
+            return Vec::new();
+        }
         let mut steps = vec![steps::wait(steps::seconds(1))];
-        for instance in 1..=instances {
-            let pause =
-                InstanceStep { instance: Some(instance), span: Some(Span(DELAY)), ..InstanceStep::default() };
-            steps.push(Step::PauseInstance(pause));
+        for instance in &service.instances {
+            steps.push(Step::PauseInstance(InstanceStep {
+                span: Some(Span(DELAY)),
+                ..steps::to_instance(*instance)
+            }));
         }
         steps::allowing_no_effect(steps)
     }
@@ -142,7 +145,7 @@ impl Schedule {
         let (faults, feed) = match &self.faults {
             Faults::Random(_) => return Ok(setup),
             Faults::Removed(timing) => {
-                let scenario = remove_faults(&setup.scenario, timing.steps(plan.service.role));
+                let scenario = remove_faults(&setup.scenario, timing.steps(&plan.service));
                 return Ok(Setup { scenario, ..setup });
             }
             Faults::Fixed(faults, feed) => (faults, feed),
@@ -151,10 +154,11 @@ impl Schedule {
         let mut scenario = Scenario::clone(setup.validate()?.scenario());
         scenario.cluster.clients.0.retain(|(name, _)| !is_feeder(name));
         add_faults(&mut scenario.steps, faults, *feed);
+        let what = if plan.service.is_system() { "--system SYSTEM" } else { "-- COMMAND" };
         let scenario = Scenario {
             title: format!("The faults under which a program failed in `trial test` with seed {seed}"),
             about: vec![
-                "Run this file with: trial test FILE -- COMMAND".to_owned(),
+                format!("Run this file with: trial test FILE {what}"),
                 "`verdicts` names the release, and is about Kafka's own guarantees.".to_owned(),
             ],
             seed: Some(seed),

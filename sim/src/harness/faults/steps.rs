@@ -2,8 +2,9 @@
 
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
-use simulator::scenarios::step::{Cut, Link, Messages, Sentence, Skip, Step};
+use simulator::scenarios::step::{Cut, InstanceStep, Link, Messages, Sentence, Skip, Step};
 use simulator::scenarios::words::{Many, Role, Span};
+use simulator::simulation::instances::InstanceId;
 
 /// The name of the node that stands for all real clients.
 pub const CLIENTS: &str = "clients";
@@ -26,6 +27,11 @@ pub fn skip(span: Micros) -> Step {
 
 pub fn say(text: &str) -> Step {
     Step::Say(Sentence::Always(text.to_owned()))
+}
+
+/// Returns the argument of a fault that hits an instance at once.
+pub fn to_instance(id: InstanceId) -> InstanceStep {
+    InstanceStep { service: id.service, instance: Some(id.number), ..InstanceStep::default() }
 }
 
 pub fn link(from: &[&str], to: &[&str]) -> Link {

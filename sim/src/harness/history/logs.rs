@@ -1,19 +1,27 @@
-//! Every record that was ever committed in the topics of a service, also if retention or compaction has removed it.
+//! Every record that was ever committed in the topics of a service, also if retention or compaction has removed it, and
+//! the ids in the other datasets of a system.
 
 use bytes::Bytes;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::Time;
+use simulator::scenarios::verbs::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 pub(crate) use simulator::observers::checkers::external::Place;
 
-/// The log of each topic that a service reads or writes.
-pub(crate) type Logs = BTreeMap<Topic, Log>;
+/// The log of each whole dataset that a service reads or writes.
+pub(crate) type Logs = BTreeMap<Dataset, Log>;
 
-/// The records of a topic.
+/// Returns the entries of a dataset.
+pub(crate) fn entries_of(dataset: Dataset, logs: &Logs) -> impl Iterator<Item = &Entry> {
+    logs[&dataset.whole()].entries.iter().filter(move |entry| dataset.includes(entry.id.as_deref()))
+}
+
+/// The records of a topic, the lines of a store, the requests to a stub, or the calls of a feed's command.
 #[derive(Clone, Default)]
 pub(crate) struct Log {
-    /// The records in the order in which a high watermark has passed them. No entry is ever removed.
+    /// The records in the order in which a high watermark has passed them. Only a store can lose an entry.
     pub entries: Vec<Entry>,
     /// The indexes of the entries, in the order in which they have become [`State::Committed`].
     pub commits: Vec<usize>,
@@ -21,19 +29,69 @@ pub(crate) struct Log {
     pub unreadable: Option<Place>,
 }
 
-/// A record in a log.
+/// A sequence whose entries have an order.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Lane {
+    Partition(TopicPartition),
+    /// A dataset outside Kafka.
+    Whole(Dataset),
+}
+
+impl fmt::Display for Lane {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Lane::Partition(partition) => partition.fmt(f),
+            Lane::Whole(dataset) => dataset.fmt(f),
+        }
+    }
+}
+
+/// Where an entry is.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Position {
+    pub lane: Lane,
+    /// The offset of a record, or the number of a line, request or call.
+    pub rank: i64,
+}
+
+impl Position {
+    pub fn of_record((partition, offset): Place) -> Position {
+        Position { lane: Lane::Partition(partition), rank: offset.0 }
+    }
+
+    /// Returns `None` for an entry outside Kafka.
+    pub fn place(self) -> Option<Place> {
+        if let Lane::Partition(partition) = self.lane { Some((partition, Offset(self.rank))) } else { None }
+    }
+
+    /// Returns the whole dataset of the entry.
+    pub fn dataset(self) -> Dataset {
+        match self.lane {
+            Lane::Partition(partition) => Dataset::Topic(partition.topic),
+            Lane::Whole(dataset) => dataset,
+        }
+    }
+}
+
+/// What only a record in Kafka has.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct InKafka {
+    /// The base offset and the CRC of the record's batch.
+    pub batch: (Offset, u32),
+    /// When a high watermark has passed the record.
+    pub replicated_at: Time,
+    pub timestamp: i64,
+}
+
+/// One id in a log. Something with several ids has an entry for each.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub id: Option<Box<str>>,
-    pub place: Place,
-    /// The base offset and the CRC of the record's batch.
-    pub batch: (Offset, u32),
+    pub position: Position,
+    pub in_kafka: Option<InKafka>,
     pub state: State,
-    /// When a high watermark has passed the record.
-    pub replicated_at: Time,
-    /// When the record was committed or aborted. For an open one: when it was replicated.
+    /// When the entry has got its state. For the line of a store: when it was last read.
     pub at: Time,
-    pub timestamp: i64,
     pub key: Option<Bytes>,
     /// The value is kept only if an expectation compares it.
     pub value: Option<Bytes>,
@@ -41,15 +99,17 @@ pub(crate) struct Entry {
     pub removed_early: Option<Removal>,
 }
 
-/// Whether a `read_committed` consumer receives a record.
+/// Whether a `read_committed` consumer receives a record, or the command of a feed has succeeded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum State {
     Committed,
-    /// The record's transaction has not ended.
+    /// The record's transaction, or the command, has not ended.
     Open,
     Aborted,
     /// A leader that lacked the record has replaced it.
     Lost,
+    /// The command has failed, so the id may or may not arrive.
+    Unconfirmed,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -73,11 +133,15 @@ pub(crate) struct Positions {
     pub offsets: BTreeMap<TopicPartition, Offset>,
     /// The input topics for which a group has committed an offset, or which a share group reads.
     pub committed_topics: BTreeSet<Topic>,
+    /// The inputs of a system's expectations that are not fed, and that no service has ever read.
+    pub unread: BTreeSet<Topic>,
 }
 
 impl Positions {
-    /// Returns whether the consumers have moved past the record at `place`.
-    pub fn have_passed(&self, (partition, offset): Place) -> bool {
-        self.offsets.get(&partition).is_some_and(|position| *position > offset)
+    /// Returns whether no consumer has yet to move past an entry.
+    pub fn have_passed(&self, position: Position) -> bool {
+        let Some((partition, offset)) = position.place() else { return true };
+        self.unread.contains(&partition.topic)
+            || self.offsets.get(&partition).is_some_and(|next| *next > offset)
     }
 }

@@ -6,10 +6,13 @@ mod check;
 pub(crate) mod conduct;
 mod logs;
 mod run;
+pub(crate) mod system;
 pub(crate) mod traffic;
 
 pub(crate) use check::Check;
-pub(crate) use logs::{Entry, Log, Logs, Place, Positions, Removal, State};
+pub(crate) use logs::{
+    Entry, InKafka, Lane, Log, Logs, Place, Position, Positions, Removal, State, entries_of,
+};
 pub(crate) use run::{
     ClusterHistory, Ending, Fault, History, Observations, Printed, Recording, ServiceHistory,
 };

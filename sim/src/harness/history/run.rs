@@ -4,6 +4,7 @@ use super::audit::Audit;
 use super::baseline::Baselines;
 use super::conduct::Conduct;
 use super::logs::{Logs, Positions};
+use super::system::{CommandFailure, SystemObservations};
 use super::traffic::{Followed, Traffic};
 use crate::harness::plan::{ServicePlan, WrittenFaults};
 use crate::host::Caveat;
@@ -117,6 +118,7 @@ pub(crate) struct Observations {
     pub logs: Logs,
     pub baselines: Baselines,
     pub conduct: Conduct,
+    pub system: SystemObservations,
     /// The different ids that were reported as processed, in the order of their first reports.
     pub reported: Vec<Box<str>>,
     /// Whether the cluster has ever refused records because of `--memory`.
@@ -130,6 +132,12 @@ pub(crate) enum Ending {
     /// The service has nothing left to do, or the test has exited.
     Done,
     NeverConnected,
+    NeverListened {
+        instance: InstanceId,
+        port: u16,
+    },
+    /// A server, a set-up command or a store has failed, so the run says nothing about the services.
+    Broken(CommandFailure),
     KeptCrashing {
         instance: InstanceId,
         crashes: u32,

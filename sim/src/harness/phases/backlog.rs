@@ -9,7 +9,7 @@ use crate::harness::history::{Entry, Observations, Place, Positions};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::scenarios::verbs::service::{Expectation, Guarantee};
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The shortest wait that counts as a stall.
@@ -62,20 +62,30 @@ fn is_owed(entry: &Entry, service: &ServicePlan, observed: &Observations) -> boo
         // A service that updates results of its own shows its progress only by its position.
         baseline.is_some_and(|baseline| has_output(baseline) || baseline.has_updates)
     };
-    let mut own = service.expectations.iter().filter(|expectation| expectation.input == entry.place.0.topic);
-    service.expectations.is_empty() || own.any(is_owed_by)
+    let is_own = |one: &&Expectation| {
+        one.input.whole() == entry.position.dataset() && one.input.includes(entry.id.as_deref())
+    };
+    let mut own = service.expectations.iter().filter(is_own).peekable();
+    // The feed of a system is meant to be read, even if only a later dataset is compared.
+    own.peek().is_none() && (service.expectations.is_empty() || service.is_system()) || own.any(is_owed_by)
 }
 
 /// Returns whether the outputs alone show the progress in an input topic.
 fn is_shown_by_output(topic: Topic, service: &ServicePlan, observed: &Observations) -> bool {
     let shows_it = |expectation: &Expectation| match expectation.guarantee {
+        // A store is read only after the faults.
+        _ if expectation.outputs.iter().any(|output| output.topic().is_none()) => false,
         Guarantee::AtLeastOnce | Guarantee::ExactlyOnce => true,
-        Guarantee::InOrder => false,
+        Guarantee::InOrder | Guarantee::Never => false,
         Guarantee::SameAsWithoutFaults | Guarantee::AtLeastAsWithoutFaults => {
             observed.baselines.get(&expectation.to_string()).is_some_and(|baseline| !baseline.has_updates)
         }
     };
-    let mut own = service.expectations.iter().filter(|expectation| expectation.input == topic).peekable();
+    let is_own = |one: &&Expectation| {
+        one.input.topic() == Some(topic)
+            && (one.guarantee != Guarantee::Never || service.must_never_arrive(one.input))
+    };
+    let mut own = service.expectations.iter().filter(is_own).peekable();
     own.peek().is_some() && own.all(shows_it)
 }
 
@@ -89,29 +99,34 @@ impl Backlog {
         now: Time,
     ) {
         let new_in = |topic: &Topic, read: &BTreeMap<Topic, usize>| {
-            let log = &observed.logs[topic];
+            let log = &observed.logs[&Dataset::Topic(*topic)];
             log.commits[read.get(topic).copied().unwrap_or(0)..].iter().map(|index| &log.entries[*index])
         };
-        for topic in service.inputs() {
+        for topic in service.inputs().into_iter().filter(|topic| !positions.unread.contains(topic)) {
             for entry in new_in(&topic, &self.read) {
-                let (partition, offset) = entry.place;
+                let (partition, offset) = entry.position.place().expect("a topic has records");
                 let own = self.partitions.entry(partition).or_default();
                 if offset.0 >= own.frontier && is_owed(entry, service, observed) {
                     own.waiting.insert(offset);
                 }
                 if let Some(id) = &entry.id {
-                    self.unanswered.entry(topic).or_default().insert(id.clone(), entry.place);
+                    self.unanswered.entry(topic).or_default().insert(id.clone(), (partition, offset));
                 }
             }
         }
         for expectation in &service.expectations {
-            for topic in &expectation.outputs {
-                for id in new_in(topic, &self.read).filter_map(|entry| entry.id.as_deref()) {
-                    self.on_handled(expectation.input, id, now);
+            let Some(input) = expectation.input.topic() else { continue };
+            for topic in expectation.outputs.iter().filter_map(|output| output.topic()) {
+                for id in new_in(&topic, &self.read).filter_map(|entry| entry.id.as_deref()) {
+                    self.on_handled(input, id, now);
                 }
             }
         }
-        self.read = observed.logs.iter().map(|(topic, log)| (*topic, log.commits.len())).collect();
+        self.read = observed
+            .logs
+            .iter()
+            .filter_map(|(dataset, log)| Some((dataset.topic()?, log.commits.len())))
+            .collect();
         for id in &observed.reported[self.reported..] {
             for topic in service.inputs() {
                 self.on_handled(topic, id, now);

@@ -6,11 +6,14 @@ use crate::harness::cluster::{Activity, Cluster};
 use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::verbs::service::Guarantee;
+use simulator::scenarios::verbs::expectation::Guarantee;
 use simulator::simulation::client_timeouts::DEFAULT_SESSION;
 
 /// How long the output must be unchanged before a service that has finished its input counts as done.
 const SETTLE: Micros = Micros(3_000_000);
+
+/// The same for a system, in which a service may poll a table at intervals.
+const SETTLE_OF_SYSTEM: Micros = Micros(10_000_000);
 
 /// The crashes of one instance since the faults have stopped that explain why a service has not caught up.
 const CRASHES_AT_END: u32 = 3;
@@ -30,6 +33,10 @@ pub(super) struct CatchUp {
     progressed_at: Time,
     /// How long the service may stay without progress in its current state. It is stored, because it needs all logs.
     patience: Option<Patience>,
+    /// Whether the check of a system had failed when that was computed.
+    has_failed_check: bool,
+    /// The most ids that have had their output so far, and when that number was reached.
+    arrived: (u64, Time),
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -45,8 +52,10 @@ pub(super) struct Situation<'a> {
     pub service: &'a ServicePlan,
     pub cluster: &'a dyn Cluster,
     pub activity: &'a Activity<'a>,
-    /// The time by which all faults of instances will have ended.
+    /// The time by which all faults of instances and servers will have ended.
     pub faults_end: Time,
+    /// Whether a producer or a command of the feed has not finished.
+    pub is_feeding: bool,
     /// When the service has last gained on its backlog.
     pub advanced_at: Time,
     pub longest_stall: Micros,
@@ -54,7 +63,20 @@ pub(super) struct Situation<'a> {
 
 impl CatchUp {
     pub fn new(now: Time) -> CatchUp {
-        CatchUp { began: now, counts_from: now, progress: (0, 0), progressed_at: now, patience: None }
+        CatchUp {
+            began: now,
+            counts_from: now,
+            progress: (0, 0),
+            progressed_at: now,
+            patience: None,
+            has_failed_check: false,
+            arrived: (0, now),
+        }
+    }
+
+    /// Returns how long the service has shown no progress.
+    pub fn quiet(&self, now: Time) -> Micros {
+        now.since(self.progressed_at)
     }
 
     /// Returns how the run ends, if it ends now.
@@ -62,12 +84,16 @@ impl CatchUp {
         let Situation { service, cluster, activity, .. } = *situation;
         let now = cluster.now();
         let progress = (cluster.progress(service), cluster.observations().reported.len());
-        if progress != self.progress || !activity.is_feed_written || now < situation.faults_end {
+        if progress != self.progress || situation.is_feeding || now < situation.faults_end {
             self.progress = progress;
             self.progressed_at = now;
             self.patience = None;
         }
-        let quiet = now.since(self.progressed_at);
+        let has_failed_check = matches!(cluster.observations().system.check, Some(Err(_)));
+        if std::mem::replace(&mut self.has_failed_check, has_failed_check) != has_failed_check {
+            self.patience = None;
+        }
+        let quiet = self.quiet(now);
         // A static member is refused until the session of its previous process has expired, and may rightly exit.
         let timeouts = &activity.timeouts;
         let excused =
@@ -93,7 +119,8 @@ impl CatchUp {
         if !matches!(self.patience(cluster), Patience::Limited(patience) if quiet >= patience) {
             return None;
         }
-        let has_just_crashed = kept_crashing(activity.incidents, now - SETTLE, 1).is_some();
+        let settle = if service.is_system() { SETTLE_OF_SYSTEM } else { SETTLE };
+        let has_just_crashed = kept_crashing(activity.incidents, now - settle, 1).is_some();
         if !activity.is_starting && !has_just_crashed {
             return Some(Ending::Done);
         }
@@ -111,7 +138,12 @@ impl CatchUp {
         if service.has_deadline {
             return (now >= self.counts_from + service.catch_up).then_some(service.catch_up);
         }
-        let stalled = now.since(self.counts_from.max(situation.advanced_at));
+        let mut stalled = now.since(self.counts_from.max(situation.advanced_at));
+        // A system also gains on its backlog when an id reaches a store, long after its offset was committed.
+        if service.is_system() && stalled >= service.catch_up {
+            self.patience(situation.cluster);
+            stalled = stalled.min(now.since(self.arrived.1));
+        }
         // A service that keeps writing after it has finished its input never becomes quiet.
         let is_over = stalled >= situation.longest_stall
             || stalled >= service.catch_up && self.patience(situation.cluster) != Patience::Unlimited;
@@ -119,24 +151,33 @@ impl CatchUp {
     }
 
     fn patience(&mut self, cluster: &dyn Cluster) -> Patience {
-        *self
-            .patience
-            .get_or_insert_with(|| patience(&cluster.service_history(), cluster.has_unreported_records()))
+        if let Some(patience) = self.patience {
+            return patience;
+        }
+        let service = cluster.service_history();
+        let flows = Flows::of(&service);
+        let arrived = flows.all.iter().map(|flow| flow.arrived).sum();
+        if arrived > self.arrived.0 {
+            self.arrived = (arrived, self.progressed_at);
+        }
+        *self.patience.insert(patience(&service, &flows, cluster.has_unreported_records()))
     }
 }
 
 /// Returns how long a service in its current state may show no progress before it counts as done.
-pub(super) fn patience(service: &ServiceHistory, has_unreported_records: bool) -> Patience {
+fn patience(service: &ServiceHistory, flows: &Flows, has_unreported_records: bool) -> Patience {
     let usual = service.plan.patience;
     let committed_topics = &service.positions.committed_topics;
-    let flows = Flows::of(service);
-    let mut patience = Micros::ZERO;
+    let is_system = service.plan.is_system();
+    let mut patience = if is_system { SETTLE_OF_SYSTEM.min(usual) } else { Micros::ZERO };
     for flow in &flows.all {
         let is_lacking =
             |is_passed| flow.findings.iter().any(|one| one.breach.is_passed() == Some(is_passed));
-        // Without commits, the position only shows what the client library has fetched.
-        let is_certain = committed_topics.contains(&flow.expectation.input)
-            || flow.expectation.guarantee == Guarantee::InOrder;
+        // Without commits, the position only shows what the client library has fetched. In a system, a committed
+        // record may still be in a table or another topic.
+        let is_committed =
+            flow.expectation.input.topic().is_some_and(|topic| committed_topics.contains(&topic));
+        let is_certain = is_committed && !is_system || flow.expectation.guarantee == Guarantee::InOrder;
         if is_lacking(false) || is_lacking(true) && !is_certain || flow.abandoned.is_some() {
             return Patience::Unlimited;
         }
@@ -145,7 +186,11 @@ pub(super) fn patience(service: &ServiceHistory, has_unreported_records: bool) -
             patience = usual;
         }
     }
-    if !service.unavailable.is_empty() || flows.unfinished.is_some() && flows.all.is_empty() {
+    // A check may only fail because the services are slow, unless their output is wrong in any case.
+    let may_pass_later = matches!(service.observed.system.check, Some(Err(_)))
+        && flows.all.iter().all(|flow| flow.findings.is_empty());
+    if may_pass_later || !service.unavailable.is_empty() || flows.unfinished.is_some() && flows.all.is_empty()
+    {
         return Patience::Unlimited;
     }
     // The output is complete, but the next consumer of the partition may repeat some of it.
@@ -155,7 +200,7 @@ pub(super) fn patience(service: &ServiceHistory, has_unreported_records: bool) -
     // A service without an expectation may be about to send its first report.
     let awaits_reports =
         has_unreported_records || flows.all.is_empty() && service.observed.reported.is_empty();
-    if committed_topics.is_empty() || awaits_reports {
+    if committed_topics.is_empty() && !service.plan.fed.is_empty() || awaits_reports {
         patience = usual;
     }
     Patience::Limited(patience)

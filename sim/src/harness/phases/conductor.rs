@@ -3,7 +3,7 @@
 //! 1. The scenario's steps run. Its `service` step waits until the service has connected, and starts the feed.
 //! 2. Random faults are injected until the feed ends.
 //! 3. All faults are ended, and the cluster recovers.
-//! 4. The service catches up.
+//! 4. The service catches up. The stores of a system are read meanwhile, and once more before the end.
 //!
 //! A service that is stuck ends the run in any phase. A command that is a test, or a service without a feed, stays in
 //! the second phase.
@@ -11,11 +11,13 @@
 use super::backlog::Backlog;
 use super::catch_up::{CatchUp, Situation};
 use super::limits::{CRASHES_IN_A_ROW, kept_crashing, longest_stall, most_exits};
+use super::probing::Probing;
 use super::recovery::{Recovered, Recovery, Wait};
 use crate::harness::cluster::{Activity, Cluster};
 use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::Supervision;
+use crate::harness::system::{Probe, Status};
 use crate::host::Clock;
 use kafka::time::{Micros, Time};
 use simulator::scenarios::step::Step;
@@ -47,6 +49,9 @@ pub(crate) struct Conductor {
     /// The last value of [`Activity::disturbed_messages`], and when it has changed.
     disturbed_messages: u64,
     disturbed_at: Option<Time>,
+    probing: Probing,
+    /// The ending of a service that is stuck or keeps crashing, while the stores are read for the last time.
+    given_up: Option<Ending>,
 }
 
 /// What the server is doing besides the phases.
@@ -58,12 +63,14 @@ pub(crate) struct Busy {
     pub with_fault: bool,
     /// Whether the steps of the last [`Action::Recover`] are.
     pub with_recovery: bool,
+    pub system: Status,
 }
 
 /// What the server must do.
 pub(crate) enum Action {
     Recover(Vec<Step>),
     Warn(String),
+    Probe(Probe),
     End(Ending),
 }
 
@@ -89,6 +96,8 @@ impl Conductor {
             updated_at: Time::ZERO,
             disturbed_messages: 0,
             disturbed_at: None,
+            probing: Probing::default(),
+            given_up: None,
         }
     }
 
@@ -115,10 +124,23 @@ impl Conductor {
         let now = cluster.now();
         if now >= self.next_inspection {
             self.next_inspection = now + INTERVAL;
-            let activity = cluster.activity();
-            let ending = self.follow_backlog(cluster, supervision, &activity);
-            if let Some(ending) = ending.or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
+            if busy.system.is_probing {
+                return None;
+            }
+            self.probing.on_idle(now);
+            if let Some(ending) = self.given_up.take() {
                 return Some(Action::End(ending));
+            }
+            let activity = cluster.activity();
+            let ending = self.follow_backlog(cluster, supervision, &activity, busy.system);
+            if let Some(ending) = ending.or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
+                return Some(self.end(ending, &activity, now));
+            }
+            if let Phase::CatchingUp(catch_up) = &self.phase
+                && let Some(probe) =
+                    self.probing.periodic(&self.service, cluster.observations(), catch_up.quiet(now), now)
+            {
+                return Some(Action::Probe(probe));
             }
         }
         let Phase::Recovering(recovery) = &mut self.phase else { return None };
@@ -135,12 +157,29 @@ impl Conductor {
         action
     }
 
+    /// Returns the ending, or the round of commands that must precede it.
+    fn end(&mut self, ending: Ending, activity: &Activity<'_>, now: Time) -> Action {
+        let probe = activity.feed_ends.and_then(|_| self.probing.before(&ending, &self.service, now));
+        let Some(probe) = probe else { return Action::End(ending) };
+        // The other endings are decided anew, because the stores may show progress.
+        if matches!(ending, Ending::Stuck { .. } | Ending::KeptCrashing { .. }) {
+            self.given_up = Some(ending);
+        }
+        Action::Probe(probe)
+    }
+
+    /// Returns how the run ends if a server or a store has failed. A store may fail only because of its service.
+    pub fn instead_of(&mut self, broken: Ending) -> Ending {
+        self.given_up.take().unwrap_or(broken)
+    }
+
     /// Updates the backlog of a fed service. Returns the ending of a service that is stuck.
     fn follow_backlog(
         &mut self,
         cluster: &dyn Cluster,
         supervision: &Supervision,
         activity: &Activity<'_>,
+        system: Status,
     ) -> Option<Ending> {
         activity.feed_ends?;
         let now = cluster.now();
@@ -154,7 +193,7 @@ impl Conductor {
         }
         let was_waiting = self.backlog.is_waiting();
         self.backlog.update(&self.service, cluster.observations(), &cluster.positions(&self.service), now);
-        let can_work = supervision.are_all_running() && cluster.can_serve();
+        let can_work = supervision.are_all_running() && cluster.can_serve() && !system.lacks_server;
         if !can_work || self.disturbed_at == Some(now) {
             self.backlog.hindered_at = now;
         }
@@ -207,7 +246,8 @@ impl Conductor {
                     ends +=
                         if is_due { self.service.catch_up } else { LAST_REQUEST.min(self.service.catch_up) };
                 }
-                if now >= ends.max(supervision.faults_end()) && !busy.with_fault {
+                let faults_end = supervision.faults_end().max(activity.server_faults_end);
+                if now >= ends.max(faults_end) && !busy.with_fault && !busy.system.lacks_server {
                     self.phase = Phase::Recovering(Recovery::new(Wait::Paced));
                 }
             }
@@ -217,7 +257,8 @@ impl Conductor {
                     service: &self.service,
                     cluster,
                     activity,
-                    faults_end: supervision.faults_end(),
+                    faults_end: supervision.faults_end().max(activity.server_faults_end),
+                    is_feeding: !activity.is_feed_written || busy.system.is_feeding,
                     advanced_at: self.backlog.advanced_at,
                     longest_stall: longest_stall(&self.service, &activity.timeouts, self.clock),
                 });

@@ -4,6 +4,7 @@ mod backlog;
 mod catch_up;
 mod conductor;
 mod limits;
+mod probing;
 mod recovery;
 
 pub(super) use conductor::{Action, Busy, Conductor};

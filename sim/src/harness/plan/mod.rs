@@ -3,14 +3,18 @@
 mod service;
 mod setup;
 mod strictness;
+pub(crate) mod system;
 
-pub(crate) use service::{Role, ServicePlan, WrittenFaults};
+#[cfg(test)]
+pub(crate) use service::Role;
+pub(crate) use service::{ServicePlan, WrittenFaults};
 pub(crate) use setup::{Setup, brokers_of, date_of, strictness_of, with_service};
 pub(crate) use strictness::{RemarkKind, Strictness};
 
 use crate::gateway::security::Security;
 use crate::host::{Clock, Date, Warn};
-use std::ffi::OsString;
+use std::sync::Arc;
+use system::System;
 
 /// What all runs of one `trial test` have in common.
 pub(crate) struct Plan {
@@ -18,8 +22,7 @@ pub(crate) struct Plan {
     pub setup: Setup,
     pub security: Security,
     pub service: ServicePlan,
-    /// The program and its arguments.
-    pub command: Vec<OsString>,
+    pub system: Arc<System>,
     pub clock: Clock,
     /// The date at which a run in virtual time begins.
     pub date: Date,

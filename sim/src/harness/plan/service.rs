@@ -6,15 +6,19 @@ use kafka::time::Micros;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::verbs::service::Expectation;
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::verbs::outline::Outline;
+use simulator::simulation::instances::InstanceId;
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// How the user's command is run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Role {
     /// The command runs once and ends by itself.
     Test,
-    /// This many copies run. Faults can hit them, and one that ends is started again.
-    Service { instances: u16 },
+    /// Faults can hit its instances, and one that ends is started again.
+    Service,
 }
 
 /// The faults among the steps of a scenario.
@@ -49,6 +53,10 @@ impl WrittenFaults {
 #[derive(Clone, Debug)]
 pub(crate) struct ServicePlan {
     pub role: Role,
+    /// The instances with which a run begins.
+    pub instances: Vec<InstanceId>,
+    /// The parts of the system, if there is a system file.
+    pub system: Option<Arc<Outline>>,
     /// The topics to which Trial writes records.
     pub fed: Vec<Topic>,
     /// How long those records are written.
@@ -70,12 +78,10 @@ impl ServicePlan {
     pub fn of(ready: &ValidScenario) -> Option<ServicePlan> {
         let step = ready.scenario().service()?;
         let plan = ServicePlan {
-            role: if step.is_test() {
-                Role::Test
-            } else {
-                Role::Service { instances: step.instances.unwrap_or(1) }
-            },
-            fed: step.fed().collect(),
+            role: if step.is_test() { Role::Test } else { Role::Service },
+            instances: step.instance_ids(),
+            system: step.system.clone().map(Arc::new),
+            fed: step.fed(),
             span: step.span(),
             expectations: step.expectations().collect(),
             record_id: step.record_id(),
@@ -93,8 +99,44 @@ impl ServicePlan {
         self.role == Role::Test
     }
 
+    /// Returns whether the run has a time with input and faults, after which the service must catch up.
     pub fn is_fed(&self) -> bool {
-        !self.fed.is_empty()
+        !self.fed.is_empty() || self.is_system()
+    }
+
+    pub fn is_system(&self) -> bool {
+        self.system.is_some()
+    }
+
+    pub fn has_check(&self) -> bool {
+        self.system.as_ref().is_some_and(|system| system.checked)
+    }
+
+    /// Returns the feeds of a system.
+    pub fn feeds(&self) -> Vec<Dataset> {
+        let all = self.system.iter().flat_map(|system| system.datasets());
+        all.filter(|dataset| matches!(dataset, Dataset::Fed { .. } | Dataset::Calls(_))).collect()
+    }
+
+    /// Returns whether a dataset is the input of some expectations, and all of them are `never`.
+    pub fn must_never_arrive(&self, input: Dataset) -> bool {
+        let mut own = self.expectations.iter().filter(|expectation| expectation.input == input).peekable();
+        own.peek().is_some() && own.all(|expectation| expectation.guarantee == Guarantee::Never)
+    }
+
+    /// Returns the datasets that have a log.
+    pub fn observed(&self) -> BTreeSet<Dataset> {
+        let fed = self.fed.iter().copied().map(Dataset::Topic);
+        let of_system = self.system.iter().flat_map(|system| system.datasets());
+        let expected = self.expectations.iter().flat_map(Expectation::datasets);
+        fed.chain(of_system).chain(expected).map(Dataset::whole).collect()
+    }
+
+    /// Returns whether an expectation compares the values in a dataset, and not only the ids.
+    pub fn compares_values_in(&self, dataset: Dataset) -> bool {
+        self.needing_baseline()
+            .flat_map(|expectation| &expectation.outputs)
+            .any(|output| output.whole() == dataset)
     }
 
     /// Returns the expectations that compare the output with that of a run without faults.
@@ -102,10 +144,10 @@ impl ServicePlan {
         self.expectations.iter().filter(|expectation| expectation.guarantee.needs_baseline())
     }
 
-    /// Returns the topics that the service reads, in the order of their names.
+    /// Returns the topics that are fed or are the input of an expectation, in the order of their names.
     pub fn inputs(&self) -> Vec<Topic> {
         let mut inputs = self.fed.clone();
-        inputs.extend(self.expectations.iter().map(|expectation| expectation.input));
+        inputs.extend(self.expectations.iter().filter_map(|expectation| expectation.input.topic()));
         inputs.sort_unstable();
         inputs.dedup();
         inputs
@@ -113,12 +155,17 @@ impl ServicePlan {
 
     /// Returns the output topics of each expectation in turn.
     pub fn outputs(&self) -> impl Iterator<Item = Topic> {
-        self.expectations.iter().flat_map(|expectation| expectation.outputs.iter().copied())
+        self.expectations
+            .iter()
+            .flat_map(|expectation| &expectation.outputs)
+            .filter_map(|output| output.topic())
     }
 
-    /// Returns the expectations of a fed service whose input is neither fed nor the output of another one.
+    /// Returns the expectations of a fed command whose input is neither fed nor the output of another one. In a system,
+    /// such a topic may be written by any service.
     pub fn without_input(&self) -> impl Iterator<Item = &Expectation> {
         let is_written = |topic| self.fed.contains(&topic) || self.outputs().any(|output| output == topic);
-        self.expectations.iter().filter(move |expectation| self.is_fed() && !is_written(expectation.input))
+        let all = self.expectations.iter().filter(|_| self.is_fed() && !self.is_system());
+        all.filter(move |expectation| !expectation.input.topic().is_some_and(is_written))
     }
 }

@@ -25,13 +25,14 @@ pub(crate) enum RemarkKind {
     RetryStorm,
     NoCommit,
     IdleInstance,
+    Refused,
     Delay,
     NoFault,
     NoExpectation,
 }
 
 impl RemarkKind {
-    const ALL: [RemarkKind; 12] = [
+    const ALL: [RemarkKind; 13] = [
         RemarkKind::Missing,
         RemarkKind::Unfed,
         RemarkKind::Duplicated,
@@ -41,6 +42,7 @@ impl RemarkKind {
         RemarkKind::RetryStorm,
         RemarkKind::NoCommit,
         RemarkKind::IdleInstance,
+        RemarkKind::Refused,
         RemarkKind::Delay,
         RemarkKind::NoFault,
         RemarkKind::NoExpectation,
@@ -58,6 +60,7 @@ impl RemarkKind {
             RemarkKind::RetryStorm => "retry-storm",
             RemarkKind::NoCommit => "no-commit",
             RemarkKind::IdleInstance => "idle-instance",
+            RemarkKind::Refused => "refused",
             RemarkKind::Delay => "delay",
             RemarkKind::NoFault => "no-fault",
             RemarkKind::NoExpectation => "no-expectation",

@@ -1,8 +1,9 @@
-//! The temporary directory in which the programs of one run keep their files.
+//! The temporary directory in which the programs of one run keep their files, and the template from which it may begin.
 
 use simulator::simulation::instances::InstanceId;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// It is removed with this value.
 pub(crate) struct RunDirectory {
@@ -46,7 +47,9 @@ impl RunDirectory {
 
     /// Creates the directory of an instance, unless an earlier start has. Returns its name.
     pub fn of_instance(&self, instance: InstanceId) -> io::Result<String> {
-        let name = format!("instance-{}", instance.0);
+        // A service may have the name of another entry, such as `tmp`.
+        let prefix = if instance.service.is_some() { "of-" } else { "" };
+        let name = format!("{prefix}{}-{}", instance.kind(), instance.number);
         std::fs::create_dir_all(self.path.join(&name))?;
         Ok(name)
     }
@@ -54,12 +57,46 @@ impl RunDirectory {
 
 impl Drop for RunDirectory {
     fn drop(&mut self) {
-        if std::fs::remove_dir_all(&self.path).is_err() {
-            // Go, for one, takes the right to write from the directories of its cache.
-            #[cfg(unix)]
-            allow_changes(&self.path);
-            std::fs::remove_dir_all(&self.path).ok();
+        remove(&self.path);
+    }
+}
+
+/// What the commands with `once` have left in the shared directory. It is removed with this value.
+pub(crate) struct Template(PathBuf);
+
+impl Template {
+    /// Takes the shared directory of a run. The name of the template begins with `prefix`.
+    pub fn take(run: &RunDirectory, prefix: &str) -> io::Result<Template> {
+        let template = Template(tempfile::Builder::new().prefix(prefix).tempdir()?.keep());
+        std::fs::rename(run.path.join(RunDirectory::SHARED), template.0.join(RunDirectory::SHARED))?;
+        Ok(template)
+    }
+
+    pub(super) fn copy_to(&self, run: &RunDirectory) -> io::Result<()> {
+        // A database insists on the owner and the mode of its files, which `cp -a` keeps.
+        let copied =
+            Command::new("cp").arg("-a").arg(self.0.join(RunDirectory::SHARED)).arg(&run.path).output()?;
+        if copied.status.success() {
+            return Ok(());
         }
+        Err(io::Error::other(
+            String::from_utf8_lossy(&copied.stderr).lines().next().unwrap_or("cp has failed"),
+        ))
+    }
+}
+
+impl Drop for Template {
+    fn drop(&mut self) {
+        remove(&self.0);
+    }
+}
+
+fn remove(directory: &Path) {
+    if std::fs::remove_dir_all(directory).is_err() {
+        // Go, for one, takes the right to write from the directories of its cache.
+        #[cfg(unix)]
+        allow_changes(directory);
+        std::fs::remove_dir_all(directory).ok();
     }
 }
 

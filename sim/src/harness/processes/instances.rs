@@ -1,12 +1,12 @@
 //! The instances on a host: executes orders, and tells to which instance a connection or an event belongs.
 
 use super::output::Lines;
-use super::program::Program;
+use super::program::{Launch, LogFile, Program};
 use crate::gateway::{Addresses, Gateway};
 use crate::harness::cluster::{Order, ServiceEvent};
-use crate::host::{self, Clock, Host, ProcessEvent, ProcessId, Signal};
+use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal};
 use simulator::scenarios::problem::Problem;
-use simulator::simulation::instances::{Exit, InstanceId};
+use simulator::simulation::instances::{Exit, InstanceId, MOST_INSTANCES};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
@@ -30,6 +30,13 @@ enum Process {
     Killed,
     /// No process was started yet, or the last one has exited.
     None,
+}
+
+pub(super) fn exit_of(exit: host::Exit) -> Exit {
+    match exit {
+        host::Exit::Code(code) => Exit::Code(code),
+        host::Exit::Signal(signal) => Exit::Signal(signal),
+    }
 }
 
 impl<'a> Instances<'a> {
@@ -79,14 +86,30 @@ impl<'a> Instances<'a> {
         if let Process::Running(_) = instance.process {
             return Ok(());
         }
-        let cannot_start = |error: std::io::Error| {
-            Problem::new(format!("the command `{}` cannot be started: {error}", program.name().display()))
+        let mut services = (0..).zip(&program.system.services);
+        let (position, service) =
+            services.find(|(_, one)| one.name == id.service).expect("an instance has a service");
+        let directory = program.data().of_instance(id);
+        let directory =
+            directory.map_err(|error| Problem::new(format!("{id} cannot get a directory: {error}")))?;
+        let launch = Launch {
+            script: &service.daemon.script,
+            values: vec![
+                ("{instance}", id.number.to_string()),
+                ("{instance-dir}", program.seen_path(&directory, gateway.host)),
+            ],
+            addresses: &instance.addresses,
+            container: Container {
+                number: position * u32::from(MOST_INSTANCES) + u32::from(id.number),
+                is_relayed: true,
+            },
+            log: &LogFile {
+                instance: Some(id),
+                owner: id.to_string(),
+                name: format!("{}-{}.log", id.kind(), id.number),
+            },
         };
-        let alias = gateway.host.alias_of_directory();
-        let command =
-            program.command(id, &instance.addresses, gateway.security, alias).map_err(cannot_start)?;
-        let output = program.open_output(id).map_err(cannot_start)?;
-        let process = gateway.host.spawn(command, output, id.0.into()).map_err(cannot_start)?;
+        let process = program.start(launch, gateway)?;
         instance.process = Process::Running(process);
         self.owners.insert(process, id);
         Ok(())
@@ -108,7 +131,7 @@ impl<'a> Instances<'a> {
     /// Returns the instance that has connected to `address`, unless another client has.
     pub fn owner(&self, address: SocketAddr, process: Option<ProcessId>) -> Option<InstanceId> {
         if let Some(process) = process {
-            return Some(self.owners[&process]);
+            return self.of_process(process);
         }
         let is_address =
             |(host, port): &kafka::wire::Address| *port == address.port() && host.parse() == Ok(address.ip());
@@ -116,11 +139,20 @@ impl<'a> Instances<'a> {
         self.all.iter().find(|(_, instance)| has_it(instance)).map(|(id, _)| *id)
     }
 
+    /// Returns `None` for a process of another part of the system.
+    pub fn of_process(&self, process: ProcessId) -> Option<InstanceId> {
+        self.owners.get(&process).copied()
+    }
+
+    pub fn is_listening(&self, id: InstanceId, port: u16, host: &dyn Host) -> bool {
+        matches!(self.all.get(&id), Some(Instance { process: Process::Running(process), .. }) if host.is_listening(*process, port))
+    }
+
     pub fn is_killed(&self, id: InstanceId) -> bool {
         self.all[&id].process == Process::Killed
     }
 
-    /// Returns what the cluster must learn of an event of a process.
+    /// Returns what the cluster must learn of an event of an instance's process.
     pub fn on_event(
         &mut self,
         process: ProcessId,
@@ -145,10 +177,7 @@ impl<'a> Instances<'a> {
             ProcessEvent::Exited(_) if instance.process != Process::Running(process) => Vec::new(),
             ProcessEvent::Exited(exit) => {
                 instance.process = Process::None;
-                let exit = match exit {
-                    host::Exit::Code(code) => Exit::Code(code),
-                    host::Exit::Signal(signal) => Exit::Signal(signal),
-                };
+                let exit = exit_of(exit);
                 let last_lines = instance.lines.finish(users).into_iter().map(remark);
                 last_lines.chain([ServiceEvent::Exits { instance: id, exit }]).collect()
             }

@@ -1,11 +1,16 @@
-//! The processes of the user's command: when each starts and which signals it gets, and its environment and output.
+//! The processes of the user's commands: when each starts and which signals it gets, and its environment and output.
 
 mod directory;
 mod instances;
+mod jobs;
 mod output;
 mod program;
+mod script;
 mod supervision;
 
+pub(super) use directory::Template;
 pub(super) use instances::Instances;
-pub(super) use program::{Output, Program, command_for};
+pub(super) use jobs::{Job, Jobs, Role};
+pub(super) use program::{LogFile, Output, Program};
+pub(super) use script::command_for;
 pub(super) use supervision::Supervision;

@@ -1,16 +1,21 @@
-//! The user's command as instances run it: its arguments, its environment, and where its output goes.
+//! The user's commands as one run has them: their directories, and where their output goes.
 
-use super::directory::RunDirectory;
-use crate::gateway::Addresses;
-use crate::gateway::security::{Security, Users};
+use super::directory::{RunDirectory, Template};
+use super::script::{Value, command_of};
+use crate::gateway::security::Users;
+use crate::gateway::{Addresses, Gateway};
 use crate::harness::history::Printed;
+use crate::harness::plan::system::{Script, System};
+use crate::host::{Container, Host, ProcessId};
 use simulator::scenarios::problem::Problem;
 use simulator::simulation::instances::InstanceId;
-use std::ffi::{OsStr, OsString};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
+use std::sync::Arc;
 use tempfile::{Builder, TempDir};
 
 /// The most bytes at the end of an instance's output that are read for a message.
@@ -28,37 +33,38 @@ pub(crate) enum Output {
     Shared,
 }
 
-/// Returns the command `words`, with all that it needs to connect in its environment.
-pub(crate) fn command_for(words: &[OsString], addresses: &Addresses, security: &Security) -> Command {
-    let (program, arguments) = words.split_first().expect("a command has a program");
-    let mut command = Command::new(program);
-    command.args(arguments).env("TRIAL_CONTROL", &addresses.control);
-    for name in ["BOOTSTRAP_SERVERS", "KAFKA_BOOTSTRAP_SERVERS"] {
-        command.env(name, addresses.bootstrap());
-    }
-    if let Some(token) = &addresses.token {
-        command.env("TRIAL_TOKEN", token);
-    }
-    command.envs(security.environment.iter().cloned());
-    command
+/// The file with the output of all processes of an instance, or of another part of a system.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LogFile {
+    pub instance: Option<InstanceId>,
+    /// Whose output it is, as in `the server db`.
+    pub owner: String,
+    pub name: String,
 }
 
-/// Replaces a placeholder such as `{dir}`, unless it is part of a shell's variable, as in `${dir}`.
-fn replaced(word: &OsStr, placeholder: &str, value: &str) -> OsString {
-    let Some(text) = word.to_str() else { return word.to_owned() };
-    let variable = format!("${placeholder}");
-    let parts: Vec<String> = text.split(&variable).map(|part| part.replace(placeholder, value)).collect();
-    parts.join(&variable).into()
+/// One start of a script.
+pub(crate) struct Launch<'a> {
+    pub script: &'a Script,
+    /// The placeholders besides `{dir}` and `{bootstrap}`.
+    pub values: Vec<Value>,
+    pub addresses: &'a Addresses,
+    pub container: Container,
+    pub log: &'a LogFile,
 }
 
-/// The command of a service or test, and the temporary directory of one run of it.
+/// The commands of a run, and its temporary directories.
 pub(crate) struct Program {
-    words: Vec<OsString>,
+    pub system: Arc<System>,
     /// Has the output and the recording.
     directory: TempDir,
     /// Has the program's own files, until the run is over.
     data: Option<RunDirectory>,
+    /// Whether those began as a copy of what the commands with `once` have left.
+    pub is_prepared: bool,
     output: Output,
+    /// Who has last run in each container.
+    containers: RefCell<BTreeMap<u32, String>>,
+    logs: RefCell<Vec<LogFile>>,
 }
 
 impl Program {
@@ -67,11 +73,26 @@ impl Program {
 
     /// # Errors
     /// If no temporary directory can be created.
-    pub fn new(words: &[OsString], seed: u64, output: Output) -> Result<Program, Problem> {
+    pub fn new(
+        system: &Arc<System>,
+        template: Option<&Template>,
+        seed: u64,
+        output: Output,
+    ) -> Result<Program, Problem> {
         let create = || {
-            let directory = Builder::new().prefix(Program::PREFIX).tempdir()?;
             let data = RunDirectory::create(seed)?;
-            Ok(Program { words: words.to_vec(), directory, data: Some(data), output })
+            if let Some(template) = template {
+                template.copy_to(&data)?;
+            }
+            Ok(Program {
+                system: Arc::clone(system),
+                directory: Builder::new().prefix(Program::PREFIX).tempdir()?,
+                data: Some(data),
+                is_prepared: template.is_some(),
+                output,
+                containers: RefCell::default(),
+                logs: RefCell::default(),
+            })
         };
         create().map_err(|error: io::Error| {
             Problem::new(format!("no temporary directory can be created: {error}"))
@@ -97,24 +118,31 @@ impl Program {
         self.directory.path().join("calls")
     }
 
-    /// Returns the file with the output of all processes of an instance.
-    pub fn output_of(&self, instance: InstanceId) -> PathBuf {
-        self.directory.path().join(format!("instance-{}.log", instance.0))
+    pub fn path_of(&self, log: &LogFile) -> PathBuf {
+        self.directory.path().join(&log.name)
     }
 
-    /// Returns the instances whose output was captured.
-    pub fn instances(&self) -> impl Iterator<Item = InstanceId> {
-        (1..).map(InstanceId).take_while(|instance| self.output_of(*instance).exists())
+    /// Returns the logs that were captured, those of instances first.
+    pub fn logs(&self) -> Vec<LogFile> {
+        let mut logs = self.logs.borrow().clone();
+        logs.sort_by_key(|log| (log.instance.is_none(), log.instance));
+        logs
+    }
+
+    /// Returns who has last run in a container.
+    pub fn owner_of(&self, container: u32) -> String {
+        self.containers.borrow().get(&container).map_or("a process".to_owned(), String::clone)
     }
 
     /// Returns the end of each instance's output.
     pub fn printed(&self) -> Vec<Printed> {
-        self.instances()
-            .map(|instance| Printed { instance, last_lines: last_lines(&self.output_of(instance)) })
-            .collect()
+        let of_instance = |log: LogFile| {
+            Some(Printed { instance: log.instance?, last_lines: last_lines(&self.path_of(&log), 0) })
+        };
+        self.logs().into_iter().filter_map(of_instance).collect()
     }
 
-    /// Removes the passwords of `users` from the output of all instances.
+    /// Removes the passwords of `users` from all logs.
     ///
     /// # Errors
     /// If a file cannot be rewritten.
@@ -129,69 +157,61 @@ impl Program {
             }
             hidden.into_inner()?.persist(path).map(drop).map_err(io::Error::from)
         };
-        let hidden = self.instances().try_for_each(|instance| hide(self.output_of(instance)));
+        let hidden = self.logs().iter().try_for_each(|log| hide(self.path_of(log)));
         hidden.map_err(|error| {
             Problem::new(format!("the passwords cannot be removed from the command's output: {error}"))
         })
     }
 
-    /// Returns the command for one process of an instance. `alias` is the path at which it sees the run's directory.
-    pub(super) fn command(
-        &self,
-        instance: InstanceId,
-        addresses: &Addresses,
-        security: &Security,
-        alias: Option<&Path>,
-    ) -> io::Result<Command> {
-        let number = instance.0.to_string();
-        let seen = alias.unwrap_or(self.data().path());
-        let shared = seen.join(RunDirectory::SHARED);
-        let own = seen.join(self.data().of_instance(instance)?);
-        let values = [
-            ("{bootstrap}", addresses.bootstrap()),
-            ("{instance}", number.clone()),
-            ("{dir}", shared.to_string_lossy().into_owned()),
-            ("{instance-dir}", own.to_string_lossy().into_owned()),
-        ];
-        let mut words = self.words.clone();
-        for word in &mut words {
-            for (placeholder, value) in &values {
-                *word = replaced(word, placeholder, value);
-            }
-        }
-        let mut command = command_for(&words, addresses, security);
-        command.env("TRIAL_INSTANCE", &number).env("TRIAL_DIR", shared).env("TRIAL_INSTANCE_DIR", own);
+    /// Returns the path at which the programs see an entry of the run's directory.
+    pub fn seen_path(&self, entry: &str, host: &dyn Host) -> String {
+        host.alias_of_directory().unwrap_or(self.data().path()).join(entry).to_string_lossy().into_owned()
+    }
+
+    /// # Errors
+    /// If the command cannot be started.
+    pub fn start(&self, launch: Launch<'_>, gateway: &mut Gateway<'_>) -> Result<ProcessId, Problem> {
+        let Launch { script, mut values, addresses, container, log } = launch;
+        values.push(("{dir}", self.seen_path(RunDirectory::SHARED, gateway.host)));
+        let mut command = command_of(script, &values, addresses, gateway.security);
         command.stdin(Stdio::null());
+        if let Some(directory) = &self.system.directory {
+            command.current_dir(directory).env("PWD", directory);
+        }
         // Python buffers what it prints to a file, and a kill would lose it.
         if self.output == Output::Captured {
             command.env("PYTHONUNBUFFERED", "1");
         }
         // `go test` would otherwise report the result of the first seed for all others.
-        let flags = std::env::var("GOFLAGS").unwrap_or_default();
-        command.env("GOFLAGS", format!("-count=1 {flags}").trim_end());
-        Ok(command)
+        let own_flags = command.get_envs().find(|(name, _)| *name == "GOFLAGS").and_then(|(_, flags)| flags);
+        let flags = own_flags.map(Into::into).or_else(|| std::env::var_os("GOFLAGS")).unwrap_or_default();
+        command.env("GOFLAGS", format!("-count=1 {}", flags.display()).trim_end());
+        self.containers.borrow_mut().insert(container.number, log.owner.clone());
+        let name = command.get_program().to_owned();
+        let started = self.open(log).and_then(|output| gateway.host.spawn(command, output, container));
+        started.map_err(|error| {
+            Problem::new(format!("the command `{}` cannot be started: {error}", name.display()))
+        })
     }
 
-    /// Opens the file for the output of an instance, if its output is captured.
-    pub(super) fn open_output(&self, instance: InstanceId) -> io::Result<Option<File>> {
-        match self.output {
-            Output::Captured => {
-                File::options().create(true).append(true).open(self.output_of(instance)).map(Some)
-            }
-            Output::Shared => Ok(None),
+    /// Opens a log, if the output is captured.
+    fn open(&self, log: &LogFile) -> io::Result<Option<File>> {
+        if self.output == Output::Shared {
+            return Ok(None);
         }
-    }
-
-    pub(super) fn name(&self) -> &OsStr {
-        &self.words[0]
+        let mut logs = self.logs.borrow_mut();
+        if logs.iter().all(|known| known.name != log.name) {
+            logs.push(log.clone());
+        }
+        File::options().create(true).append(true).open(self.path_of(log)).map(Some)
     }
 }
 
-/// Returns the last lines of a file that are not empty.
-fn last_lines(path: &Path) -> Vec<String> {
+/// Returns the last lines of a file that are not empty, from the byte `start` on.
+pub(super) fn last_lines(path: &Path, start: u64) -> Vec<String> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|mut file| {
-        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES)))?;
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(TAIL_BYTES).max(start)))?;
         file.take(TAIL_BYTES).read_to_end(&mut bytes)
     });
     let text = String::from_utf8_lossy(if read.is_ok() { &bytes } else { &[] });

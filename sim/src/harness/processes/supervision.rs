@@ -14,6 +14,10 @@ use std::collections::{BTreeMap, VecDeque};
 /// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.
 const GRACE: Micros = Micros(10_000_000);
 
+/// In a system, an instance that keeps exiting waits twice as long each time, up to this, as it would in a container.
+/// Each start costs CPU time, and a service may exit for as long as its server is unavailable.
+const LONGEST_RESTART_DELAY: Micros = Micros(4_000_000);
+
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
     Running,
@@ -34,6 +38,8 @@ struct Instance {
     state: State,
     /// When an added instance is stopped for good.
     retires_at: Time,
+    /// When the instance was started again after its last exit, and how long it had waited for that.
+    last_restart: Option<(Time, Micros)>,
 }
 
 impl Instance {
@@ -162,11 +168,25 @@ impl Supervision {
             }
             Some(State::Running | State::Paused { .. }) => {
                 self.record(id, What::Exited(exit));
-                self.on_end(id, self.restart_delay, now);
+                let delay = self.restart_delay.map(|usual| self.back_off(id, usual, now));
+                self.on_end(id, delay, now);
             }
             // `trial shrink` has removed the step that added the instance, or has changed when it runs.
             Some(State::Down { .. }) | None => {}
         }
+    }
+
+    /// Returns the time after which an instance that has just exited by itself is started again.
+    fn back_off(&mut self, id: InstanceId, usual: Micros, now: Time) -> Micros {
+        let instance = self.instances.get_mut(&id).expect("the instance is not retired");
+        let delay = match instance.last_restart {
+            Some((at, delay)) if id.service.is_some() && now < at + LONGEST_RESTART_DELAY => {
+                LONGEST_RESTART_DELAY.min(delay + delay)
+            }
+            _ => usual,
+        };
+        instance.last_restart = Some((now + delay, delay));
+        delay
     }
 
     fn on_due(&mut self, now: Time) {
@@ -196,7 +216,7 @@ impl Supervision {
     }
 
     fn add(&mut self, id: InstanceId, retires_at: Time) {
-        let earlier = self.instances.insert(id, Instance { state: State::Running, retires_at });
+        let earlier = self.instances.insert(id, Instance { state: State::Running, retires_at, last_restart: None });
         assert!(earlier.is_none(), "{id} is new or retired");
         self.decisions.push_back((id, Decision::Order(Order::Start)));
         self.update_due();
@@ -250,7 +270,7 @@ impl Supervision {
 mod tests {
     use super::*;
 
-    const ID: InstanceId = InstanceId(1);
+    const ID: InstanceId = InstanceId::of_command(1);
     const SERVICE: Option<Micros> = Some(RESTART_DELAY);
 
     /// Returns all orders until nothing is due, each with its second.
@@ -275,6 +295,15 @@ mod tests {
             supervision.on_exit(ID, Exit::Code(1), Time::ZERO);
             assert_eq!(orders(supervision), expected);
         }
+    }
+
+    #[test]
+    fn an_instance_of_a_system_that_keeps_exiting_waits_longer() {
+        let id = InstanceId { service: "api".parse().ok(), number: 1 };
+        let mut supervision = Supervision::new(SERVICE);
+        supervision.on_change(id, Change::Started, Time::ZERO);
+        let delays = [0, 1, 3, 7, 60].map(|second| supervision.back_off(id, RESTART_DELAY, Time(second * 1_000_000)));
+        assert_eq!(delays.map(Micros::millis), [1000, 2000, 4000, 4000, 1000]);
     }
 
     #[test]

@@ -83,9 +83,9 @@ impl Found {
             number += 1;
             stem = format!("{name}-{number}");
         }
-        for instance in program.instances() {
-            let log = file(&stem, &format!("instance-{}.log", instance.0));
-            std::fs::copy(program.output_of(instance), &log).map_err(cannot_write(&log))?;
+        for log in program.logs() {
+            let path = file(&stem, &log.name);
+            std::fs::copy(program.path_of(&log), &path).map_err(cannot_write(&path))?;
         }
         let mut found = Found { session: file(&stem, "session"), scenario: None };
         std::fs::copy(program.session_file(), &found.session).map_err(cannot_write(&found.session))?;

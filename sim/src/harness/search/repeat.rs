@@ -2,7 +2,8 @@
 
 use crate::harness::checks::excerpts;
 use crate::harness::checks::{Judged, Outcome};
-use crate::harness::cluster::{Input, ServiceEvent};
+use crate::harness::cluster::{Input, ServiceEvent, SystemEvent};
+use crate::harness::processes::LogFile;
 use crate::harness::run::Run;
 use crate::harness::simulated::file::SessionFile;
 use crate::host::{CallDifference, Caveat, Concern, supervised};
@@ -53,6 +54,8 @@ pub(crate) struct Difference {
     effect: String,
     /// The first system call that differs, if both runs were traced.
     call: Option<CallDifference>,
+    /// Who has made that call.
+    caller: String,
 }
 
 /// Runs the seed of `run` again, and a third time if the second run differs. If only the first run differs, as after
@@ -98,7 +101,9 @@ pub(super) fn check(
 impl Difference {
     fn new(effect: String, runs: [&Run; 2]) -> Difference {
         let [one, other] = runs.map(|run| run.program.trace_file());
-        Difference { effect, call: supervised::first_differing_call([&one, &other]) }
+        let call = supervised::first_differing_call([&one, &other]);
+        let caller = call.as_ref().map_or(String::new(), |call| runs[0].program.owner_of(call.container));
+        Difference { effect, call, caller }
     }
 
     fn of_inputs(runs: [&Run; 2]) -> Difference {
@@ -106,14 +111,14 @@ impl Difference {
     }
 
     fn of_outputs(runs: [&Run; 2]) -> Option<Difference> {
-        let effect = runs[0].program.instances().find_map(|instance| in_output(runs, instance))?;
+        let effect = runs[0].program.logs().iter().find_map(|log| in_output(runs, log))?;
         Some(Difference::new(effect, runs))
     }
 
     /// Returns the first system call that differs, in words.
     fn call(&self) -> Option<String> {
         let call = self.call.as_ref()?;
-        Some(format!("in instance {}, {}", call.container, call.description))
+        Some(format!("in {}, {}", self.caller, call.description))
     }
 
     fn lines_about_calls(&self) -> Vec<String> {
@@ -212,10 +217,10 @@ fn first_difference<T>(
     pairs.enumerate().find(|(_, pair)| !matches!(pair, [Some(one), Some(other)] if is_same(one, other)))
 }
 
-/// Returns how the output of an instance differs.
-fn in_output(runs: [&Run; 2], instance: InstanceId) -> Option<String> {
+/// Returns how a log differs.
+fn in_output(runs: [&Run; 2], log: &LogFile) -> Option<String> {
     let lines = runs.map(|run| {
-        let file = std::fs::File::open(run.program.output_of(instance)).into_iter();
+        let file = std::fs::File::open(run.program.path_of(log)).into_iter();
         let lines = file.flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
         lines.map(|line| String::from_utf8_lossy(&line).into_owned())
     });
@@ -223,7 +228,7 @@ fn in_output(runs: [&Run; 2], instance: InstanceId) -> Option<String> {
     let trimmed = lines.map(|line| line.map(|line| line.trim().to_owned()));
     let [one, other] = excerpts(trimmed, LONGEST_QUOTE)
         .map(|line| line.map_or("missing".to_owned(), |line| format!("`{line}`")));
-    Some(format!("line {} of the output of {instance} is {one}, and then {other}", index + 1))
+    Some(format!("line {} of the output of {} is {one}, and then {other}", index + 1, log.owner))
 }
 
 /// Returns the first input of the cluster that differs.
@@ -285,6 +290,17 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
         Input::Service(ServiceEvent::Exits { instance, exit }) => format!("{instance} exits with {exit}"),
         Input::Service(ServiceEvent::Stalls { instance, .. }) => format!("{instance} stalls"),
         Input::Service(ServiceEvent::Baseline { .. }) => "the outputs without faults are loaded".to_owned(),
+        Input::Service(ServiceEvent::System(event)) => match event {
+            SystemEvent::Reached(_) => "a part of the system is ready".to_owned(),
+            SystemEvent::Transfer(transfer) => {
+                format!("bytes pass between {} and {}", transfer.caller, transfer.server)
+            }
+            SystemEvent::Calls { feed, id } => format!("the command of {feed} starts for {id}"),
+            SystemEvent::Called { feed, id, .. } => format!("the command of {feed} ends for {id}"),
+            SystemEvent::Stored { store, lines } => format!("the store {store} prints {} lines", lines.len()),
+            SystemEvent::Stubbed { stub, .. } => format!("{stub} gets a request"),
+            SystemEvent::Checked { .. } => "the check ends".to_owned(),
+        },
         Input::Service(ServiceEvent::Ends(_)) => "the run ends".to_owned(),
         Input::Service(ServiceEvent::Remark { .. }) | Input::Slipped(_) => {
             unreachable!("remarks are not compared, and virtual time does not fall behind")

@@ -140,7 +140,7 @@ impl Search<'_> {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Option<Finished>, Problem> {
         let schedule = Schedule::random(&self.chaos, seed);
-        let run_with = |calls| run(&self.plan, &schedule, seed, &calm.baselines, calls, is_cancelled);
+        let run_with = |calls| run(&self.plan, &schedule, seed, &calm.groundwork, calls, is_cancelled);
         let (first, took) =
             jobs::timed(|| run_with(if self.twice { Calls::Traced } else { Calls::Untraced }));
         let Some(mut run) = first? else { return Ok(None) };
@@ -266,7 +266,7 @@ impl Search<'_> {
             let schedule = original.fixed(&lists[index], self.feed_for_shrinking());
             let is_cancelled = || self.is_interrupted();
             let run =
-                run(&self.plan, &schedule, result.seed, &calm.baselines, Calls::Untraced, &is_cancelled)?;
+                run(&self.plan, &schedule, result.seed, &calm.groundwork, Calls::Untraced, &is_cancelled)?;
             Ok(run.map(|run| Judged::of(&run.history).outcome == result.outcome))
         };
         let mut all = Vec::new();

@@ -6,10 +6,10 @@ use crate::harness::checks::baseline::learn;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::service::why_incomplete;
 use crate::harness::faults::{Schedule, Timing};
-use crate::harness::history::ServiceHistory;
-use crate::harness::history::baseline::{Baseline, Baselines};
+use crate::harness::history::baseline::Baseline;
+use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::Plan;
-use crate::harness::run::{Calls, run};
+use crate::harness::run::{Calls, Groundwork, prepare, run};
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
 use std::sync::Mutex;
@@ -23,18 +23,22 @@ struct Ran {
     failures: Vec<ServiceFailure>,
 }
 
-#[derive(Default)]
 pub(super) struct WithoutFaults {
-    pub baselines: Baselines,
+    pub groundwork: Groundwork,
     /// The failures of the first run, once it has taken place.
     failures: Mutex<Option<Vec<ServiceFailure>>>,
 }
 
 /// Returns `None` if the run was cancelled.
-fn run_once(plan: &Plan, index: usize, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Ran>, Problem> {
+fn run_once(
+    plan: &Plan,
+    index: usize,
+    groundwork: &Groundwork,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Option<Ran>, Problem> {
     let (seed, timing) = RUNS[index];
     let schedule = Schedule::without_faults(timing);
-    let Some(mut run) = run(plan, &schedule, seed, &Baselines::new(), Calls::Untraced, is_cancelled)? else {
+    let Some(mut run) = run(plan, &schedule, seed, groundwork, Calls::Untraced, is_cancelled)? else {
         return Ok(None);
     };
     let verdict = Judged::of(&run.history).verdict.service.expect("a plan has a service");
@@ -47,6 +51,7 @@ impl Ran {
     fn why_incomplete(&self) -> Option<String> {
         let is_fatal = |failure: &&ServiceFailure| {
             matches!(failure.kind, Kind::NeverConnected | Kind::KeepsCrashing | Kind::Behind)
+                || matches!(self.service.ending, Some(Ending::Broken(_)))
         };
         let failure = self.failures.iter().find(is_fatal).map(|failure| failure.message.clone());
         failure.or_else(|| why_incomplete(&self.service)).map(|why| format!("even without faults, {why}"))
@@ -54,7 +59,8 @@ impl Ran {
 }
 
 impl WithoutFaults {
-    /// Runs the plan twice, if an expectation needs a baseline. Returns `None` if a run was cancelled.
+    /// Does the work of a system that serves all seeds, and runs the plan twice if an expectation needs a baseline.
+    /// Returns `None` if a run was cancelled.
     ///
     /// # Errors
     /// If a cluster or the command does not start.
@@ -63,14 +69,15 @@ impl WithoutFaults {
         pool: &Jobs<'_>,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Option<WithoutFaults>, Problem> {
+        let mut groundwork = Groundwork { template: prepare(plan, is_cancelled)?, ..Groundwork::default() };
         if plan.service.needing_baseline().next().is_none() {
-            return Ok(Some(WithoutFaults::default()));
+            return Ok(Some(WithoutFaults { groundwork, failures: Mutex::new(None) }));
         }
         assert_eq!(pool.count, RUNS.len(), "the pool has a job for each run");
         let mut results = Vec::new();
         jobs::in_parallel(
             pool,
-            |index| run_once(plan, index, is_cancelled),
+            |index| run_once(plan, index, &groundwork, is_cancelled),
             |result, _| {
                 results.push(result);
                 true
@@ -79,15 +86,14 @@ impl WithoutFaults {
         let runs: Option<Vec<Ran>> = results.into_iter().collect::<Result<_, _>>()?;
         let Some([first, second]) = runs.as_deref() else { return Ok(None) };
         let incomplete = first.why_incomplete().or_else(|| second.why_incomplete());
-        let mut baselines = Baselines::new();
         for expectation in plan.service.needing_baseline() {
             let baseline = match &incomplete {
                 Some(reason) => Baseline::unusable(reason.clone()),
                 None => learn(expectation, [&first.service, &second.service]),
             };
-            baselines.insert(expectation.to_string(), baseline);
+            groundwork.baselines.insert(expectation.to_string(), baseline);
         }
-        Ok(Some(WithoutFaults { baselines, failures: Mutex::new(Some(first.failures.clone())) }))
+        Ok(Some(WithoutFaults { groundwork, failures: Mutex::new(Some(first.failures.clone())) }))
     }
 
     /// Returns whether an expectation fails in the same way without faults. The first call may run the plan.
@@ -102,7 +108,7 @@ impl WithoutFaults {
     ) -> Result<bool, Problem> {
         let mut failures = self.failures.lock().expect("no run panics");
         if failures.is_none() {
-            *failures = run_once(plan, 0, is_cancelled)?.map(|ran| ran.failures);
+            *failures = run_once(plan, 0, &self.groundwork, is_cancelled)?.map(|ran| ran.failures);
         }
         let is_same =
             |other: &ServiceFailure| other.kind == failure.kind && other.expectation == failure.expectation;

@@ -4,7 +4,7 @@
 //!
 //! 1. During a `skip` step, it lets the cluster run ahead.
 //! 2. It handles a message that the cluster's time has caught up with.
-//! 3. It does what the phase of the service needs, or begins a random fault.
+//! 3. It does what the parts of a system or the phase of the service need, or begins a random fault.
 //! 4. It lets the programs run until they do something or the cluster's next event is due, and the cluster follows.
 
 use super::clients::{Clients, Connection};
@@ -13,14 +13,16 @@ use super::options::{Event, Options, Stopped};
 use super::pace::{Lag, Pace};
 use crate::gateway::control::{Answer, Call, Caller};
 use crate::gateway::security::without_secret_settings;
+use crate::gateway::system::Passing;
 use crate::gateway::{Gateway, Message};
-use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps};
+use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
 use crate::harness::faults::{Injector, steps};
 use crate::harness::history::baseline::Baselines;
 use crate::harness::history::{Ending, Fault};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
+use crate::harness::system::{Driver, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time, Timestamp};
@@ -55,7 +57,7 @@ pub(super) struct Shared<'a> {
 pub(super) enum End {
     Reset(Caller),
     Stopped(Stopped),
-    /// The user's command cannot be started.
+    /// A command cannot be started.
     Failed(Problem),
 }
 
@@ -69,6 +71,8 @@ pub(super) struct Server<'run, 'a> {
     memory: MemoryLimit,
     injector: Option<Injector<'a>>,
     conductor: Option<Conductor>,
+    /// `None` without a system file.
+    system: Option<Driver<'a>>,
     is_announced: bool,
     /// The instances whose ports this cluster knows.
     introduced: BTreeSet<InstanceId>,
@@ -109,7 +113,9 @@ impl<'run, 'a> Server<'run, 'a> {
         cluster: &'run mut dyn Cluster,
         injector: Option<Injector<'a>>,
     ) -> Server<'run, 'a> {
+        let system = shared.options.program.zip(shared.service.clone().filter(ServicePlan::is_system));
         Server {
+            system: system.map(|(program, plan)| Driver::new(program, plan, shared.options.scope)),
             supervision: Supervision::start(shared.service.as_ref(), cluster),
             clients: Clients::new(&shared.gateway.security.users),
             pace: None,
@@ -151,6 +157,9 @@ impl<'run, 'a> Server<'run, 'a> {
         if !self.is_test() {
             self.shared.instances.kill_all(self.shared.gateway.host);
         }
+        if let Some(system) = &mut self.system {
+            system.finish(&mut self.shared.gateway);
+        }
         (
             self.end.expect("the loop has ended"),
             self.injector.map_or(Vec::new(), |injector| injector.injected),
@@ -176,7 +185,7 @@ impl<'run, 'a> Server<'run, 'a> {
         if let Some(message) = self.arrived.pop_front() {
             return self.on_message(message);
         }
-        if self.conduct() || self.inject() || self.close_idle_connections() {
+        if self.drive_system() || self.conduct() || self.inject() || self.close_idle_connections() {
             return;
         }
         if (self.shared.options.is_cancelled)() {
@@ -184,9 +193,11 @@ impl<'run, 'a> Server<'run, 'a> {
         }
         let now = self.cluster.now();
         let mut due = self.supervision.due(self.cluster);
-        for planned in
-            [self.injector.as_ref().map(Injector::due), self.conductor.as_ref().map(Conductor::due)]
-        {
+        for planned in [
+            self.injector.as_ref().map(Injector::due),
+            self.conductor.as_ref().map(Conductor::due),
+            self.system.as_ref().map(Driver::due),
+        ] {
             if let Some(planned) = planned
                 && planned > now
             {
@@ -240,6 +251,25 @@ impl<'run, 'a> Server<'run, 'a> {
         true
     }
 
+    /// Gives the parts of a system a turn if one is due. Returns whether one was.
+    fn drive_system(&mut self) -> bool {
+        let Some(system) = self.system.as_mut().filter(|system| system.due() <= self.cluster.now()) else {
+            return false;
+        };
+        match system.proceed(self.cluster, &self.shared.instances, &mut self.shared.gateway) {
+            Ok((events, ending)) => {
+                self.inputs
+                    .extend(events.into_iter().map(|event| Input::Service(ServiceEvent::System(event))));
+                if let Some(ending) = ending {
+                    let ending = self.conductor.as_mut().expect("a system has phases").instead_of(ending);
+                    self.end_service(ending);
+                }
+            }
+            Err(problem) => self.end = Some(End::Failed(problem)),
+        }
+        true
+    }
+
     /// Does what the phase of the service needs. Returns whether that was anything.
     fn conduct(&mut self) -> bool {
         if self.is_test()
@@ -253,10 +283,14 @@ impl<'run, 'a> Server<'run, 'a> {
             is_random: self.injector.is_some(),
             with_fault: self.fault_list.is_some(),
             with_recovery: self.recovery_list.is_some(),
+            system: self.system.as_ref().map_or(Status::default(), Driver::status),
         };
         match conductor.next(self.cluster, &self.supervision, busy) {
             Some(Action::Recover(steps)) => self.recovery_list = Some(self.post(Steps::Built(steps))),
             Some(Action::Warn(warning)) => self.warn(warning),
+            Some(Action::Probe(probe)) => {
+                self.system.as_mut().expect("only a system has stores").probe(probe)
+            }
             Some(Action::End(ending)) => self.end_service(ending),
             None => return false,
         }
@@ -357,6 +391,19 @@ impl<'run, 'a> Server<'run, 'a> {
             }
             Message::Closed { connection, refusal } => self.close(connection, refusal),
             Message::Control(call, caller) => self.on_call(call, caller),
+            Message::Passing(passing) => self.on_passing(passing),
+            Message::Stubbed(stubbed) => {
+                let event = self
+                    .system
+                    .as_ref()
+                    .expect("only a system has stubs")
+                    .stubbed(stubbed, &self.shared.gateway);
+                self.inputs.push_back(Input::Service(ServiceEvent::System(event)));
+            }
+            Message::Warning(warning) => self.warn(warning),
+            Message::Process(process, event) if self.shared.instances.of_process(process).is_none() => {
+                self.system.as_mut().expect("only a system has other processes").on_process(process, &event);
+            }
             Message::Process(process, event) => {
                 for event in self.shared.instances.on_event(process, event, &self.shared.gateway) {
                     let ends_test = self.is_test() && matches!(event, ServiceEvent::Exits { .. });
@@ -372,6 +419,21 @@ impl<'run, 'a> Server<'run, 'a> {
                 self.end = Some(End::Failed(Problem::new(error.to_string())))
             }
         }
+    }
+
+    /// Lets the cluster decide on the bytes of an instance or a feed. All others pass.
+    fn on_passing(&mut self, passing: Passing) {
+        let connection = passing.connection;
+        let gateway = &mut self.shared.gateway;
+        let Some(transfer) =
+            self.system.as_ref().and_then(|system| system.transfer(passing, &self.shared.instances))
+        else {
+            return gateway.relay.decide(connection, None, gateway.host);
+        };
+        if let Some(injector) = &mut self.injector {
+            injector.on_transfer(&transfer, self.cluster.now());
+        }
+        self.inputs.push_back(Input::Service(ServiceEvent::System(SystemEvent::Transfer(transfer))));
     }
 
     fn on_call(&mut self, call: Call, caller: Caller) {
@@ -417,6 +479,17 @@ impl<'run, 'a> Server<'run, 'a> {
             Output::Skipping { until } => self.skips_to = self.skips_to.max(until),
             Output::StepsDone { id, outcome } => self.on_list_done(id, outcome),
             Output::Order(instance, order) => self.on_order(instance, order),
+            Output::System(order) => {
+                self.system.as_mut().expect("a step has checked the system").on_order(order)
+            }
+            Output::Decided { connection, fault } => {
+                self.system.as_mut().expect("a system has sent the bytes").decide(
+                    connection,
+                    fault,
+                    self.cluster.now(),
+                    gateway,
+                );
+            }
             Output::Warning(warning) => self.warn(warning),
             Output::Reported(outcome) => {
                 let answer = match outcome {

@@ -5,6 +5,7 @@ use crate::harness::faults::Generator;
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::baseline::Baselines;
 use crate::harness::processes::Program;
+use crate::harness::system::Scope;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
@@ -17,6 +18,7 @@ pub(crate) struct Options<'a> {
     pub record_limit: u64,
     /// The command that the scenario's `service` step starts.
     pub program: Option<&'a Program>,
+    pub scope: Scope,
     /// What that command writes without faults.
     pub baselines: &'a Baselines,
     /// The random faults, which begin anew with each cluster.

@@ -8,7 +8,7 @@ use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use simulator::observers::checkers::external::FailOn;
+use simulator::observers::checkers::external::{FailOn, RecordId};
 use simulator::scenarios::eras;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::parse::parse;
@@ -154,7 +154,7 @@ impl StoredSetup {
         }
         let addresses =
             self.addresses.into_iter().map(|(id, (host, port))| (BrokerId(id), (host.into(), port)));
-        let record_id = self.record_id.map(|text| text.parse()).transpose();
+        let record_id = self.record_id.as_deref().map(RecordId::of_session).transpose();
         Ok(Setup {
             scenario: parse(Source::of(&self.name, &self.scenario))
                 .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?,

@@ -103,6 +103,9 @@ pub(super) fn positions(service: &ServicePlan, world: &World) -> Positions {
         groups.retain(|group| group.offsets.keys().any(|partition| partition.topic == topic));
         if !groups.is_empty() || shares.iter().any(|share| share.partition.topic == topic) {
             positions.committed_topics.insert(topic);
+        } else if service.is_system() && !service.fed.contains(&topic) && !world.instances.has_fetched(topic)
+        {
+            positions.unread.insert(topic);
         }
         for partition in partitions(topic, world) {
             let committed = groups.iter().map(|group| Some(group.offsets.get(&partition)?.committed.offset));

@@ -122,6 +122,7 @@ impl Cluster for Simulated<'_> {
             timeouts: run.world().client_timeouts,
             disturbed_messages: effects.messages + self.session.front.denials,
             has_waiting_fault: effects.waiting > 0,
+            server_faults_end: run.world().system.faults_end,
         }
     }
 
@@ -130,7 +131,7 @@ impl Cluster for Simulated<'_> {
     }
 
     fn progress(&self, service: &ServicePlan) -> i128 {
-        inspect::progress(service, self.session.world())
+        inspect::progress(service, self.session.world()) + i128::from(self.observations().system.changes)
     }
 
     fn observations(&self) -> &Observations {

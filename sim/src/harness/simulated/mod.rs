@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `session`, `front`, `heartbeats` | a session, which its owner steps |
 //! | `live`, `page`, `state`, `story` | a session as the harness's `Cluster`, and the answers of the control API |
-//! | `snapshot`, `audit`, `inspect`, `observer`, `tail` | the history of a session |
+//! | `snapshot`, `audit`, `inspect`, `observer`, `system_observer`, `tail` | the history of a session |
 //! | `file`, `record`, `journal`, `replay` | session files, and their replay |
 //! | `recording`, `traffic`, `fault_spans` | what a replay shows about one record |
 //! | `failure`, `why`, `shrink`, `lift` | `trial why` and `trial shrink` for a session |
@@ -33,6 +33,7 @@ pub(crate) mod shrink;
 mod snapshot;
 mod state;
 pub(crate) mod story;
+mod system_observer;
 mod tail;
 mod traffic;
 pub(crate) mod why;

@@ -1,6 +1,8 @@
 //! Collects the [`Observations`] of a service during a session. A replay collects the same.
 
+use super::system_observer::SystemObserver;
 use super::tail::Tail;
+use crate::harness::cluster::SystemEvent;
 use crate::harness::history::baseline::{Baseline, add_part};
 use crate::harness::history::conduct::Trouble;
 use crate::harness::history::{Log, Observations};
@@ -11,6 +13,7 @@ use kafka::time::Time;
 use simulator::observers::checkers::external::Report;
 use simulator::simulation::World;
 use simulator::simulation::instances::InstanceId;
+use simulator::simulation::system::Hit;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -18,6 +21,7 @@ pub(super) struct ServiceObserver {
     /// A history shares this for as long as it is needed.
     pub observed: Arc<Observations>,
     tail: Tail,
+    system: SystemObserver,
     reported: BTreeSet<Box<str>>,
 }
 
@@ -28,10 +32,11 @@ pub(super) fn topics_of(service: &ServicePlan) -> BTreeSet<Topic> {
 
 impl ServiceObserver {
     pub fn new(service: &ServicePlan) -> ServiceObserver {
-        let logs = topics_of(service).into_iter().map(|topic| (topic, Log::default())).collect();
+        let logs = service.observed().into_iter().map(|dataset| (dataset, Log::default())).collect();
         ServiceObserver {
             observed: Arc::new(Observations { logs, ..Observations::default() }),
             tail: Tail::new(service.clone()),
+            system: SystemObserver::default(),
             reported: BTreeSet::new(),
         }
     }
@@ -91,6 +96,11 @@ impl ServiceObserver {
 
     pub fn on_baseline(&mut self, expectation: String, part: Baseline) {
         add_part(&mut self.observed().baselines, expectation, part);
+    }
+
+    /// `hit` is the fault that a transfer has got.
+    pub fn on_system_event(&mut self, event: SystemEvent, hit: Option<Hit>, now: Time) {
+        self.system.on_event(event, hit, now, Arc::make_mut(&mut self.observed));
     }
 
     pub fn on_memory_full(&mut self) {

@@ -7,8 +7,8 @@ use super::front::Front;
 use super::inspect;
 use super::observer::{ServiceObserver, topics_of};
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{Advanced, Decision, Input, Output, ServiceEvent, Stepped};
-use crate::harness::explain::stall;
+use crate::harness::cluster::{Advanced, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent};
+use crate::harness::explain::{stall, story_of_transfer};
 use crate::harness::history::conduct::Trouble;
 use crate::harness::history::{Ending, Observations, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
@@ -20,6 +20,7 @@ use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Span;
 use simulator::simulation::World;
 use simulator::simulation::instances::InstanceId;
+use simulator::simulation::system::Hit;
 use std::sync::Arc;
 
 pub(super) struct Session<'a> {
@@ -129,13 +130,51 @@ impl<'a> Session<'a> {
             }
             ServiceEvent::Remark { instance, text } => world.remark_on_instance(instance, &text),
             ServiceEvent::Stalls { instance, millis } => world.remark_on_instance(instance, &stall(millis)),
+            ServiceEvent::System(event) => self.on_system_event(event),
             ServiceEvent::Ends(ending) => self.ending = Some(ending),
+        }
+    }
+
+    fn on_system_event(&mut self, event: SystemEvent) {
+        let world = self.run.world_mut();
+        let mut hit = None;
+        match &event {
+            SystemEvent::Reached(stage) => world.reach_stage(*stage),
+            SystemEvent::Transfer(transfer) => {
+                if let Some((instance, text)) = story_of_transfer(transfer) {
+                    world.remark_on_instance(instance, &text);
+                }
+                hit = world.on_transfer(transfer);
+                let fault = if let Some(Hit::Exchange(fault)) = hit { Some(fault) } else { None };
+                self.front.outputs.push_back(Output::Decided { connection: transfer.connection, fault });
+            }
+            SystemEvent::Calls { id, .. } => world.hash_of_service(id.as_bytes()),
+            SystemEvent::Called { failure, .. } | SystemEvent::Checked { failure } => {
+                world.hash_of_service(&[u8::from(failure.is_some())]);
+            }
+            SystemEvent::Stored { lines, .. } => {
+                for id in lines.iter().flat_map(|line| &line.ids) {
+                    world.hash_of_service(id.as_bytes());
+                }
+            }
+            SystemEvent::Stubbed { request, .. } => world.hash_of_service(request.ids.concat().as_bytes()),
+        }
+        // Only a stage can end the wait of a step.
+        let is_stage = matches!(event, SystemEvent::Reached(_));
+        if let Some(service) = &mut self.front.service {
+            service.on_system_event(event, hit, world.now());
+        }
+        if is_stage {
+            self.proceed();
         }
     }
 
     /// Executes the steps that are due.
     fn proceed(&mut self) {
         self.limit = self.run.proceed();
+        while let Some(order) = self.run.world_mut().system.next_order() {
+            self.front.outputs.push_back(Output::System(order));
+        }
         while let Some(notice) = self.run.next_notice() {
             let output = match notice {
                 Notice::ListDone { id, outcome } => Output::StepsDone { id, outcome },

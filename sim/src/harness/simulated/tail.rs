@@ -1,21 +1,21 @@
 //! Follows the committed logs of a service's topics, and adds each record to the history when it is committed.
 
 use super::inspect;
-use crate::harness::history::{Entry, Log, Logs, Removal, State};
+use crate::harness::history::{Entry, InKafka, Log, Logs, Position, Removal, State};
 use crate::harness::plan::ServicePlan;
 use bytes::Bytes;
-use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use kafka::time::Time;
+use simulator::observers::checkers::external::RecordId;
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::World;
 use simulator::simulation::log_changes::LogChange;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub(super) struct Tail {
     service: ServicePlan,
-    /// The topics whose values an expectation compares.
-    with_values: BTreeSet<Topic>,
     partitions: BTreeMap<TopicPartition, Partition>,
 }
 
@@ -38,8 +38,7 @@ struct Transaction {
 
 impl Tail {
     pub fn new(service: ServicePlan) -> Tail {
-        let with_values = service.needing_baseline().flat_map(|one| one.outputs.iter().copied()).collect();
-        Tail { service, with_values, partitions: BTreeMap::new() }
+        Tail { service, partitions: BTreeMap::new() }
     }
 
     pub fn on_change(
@@ -50,7 +49,7 @@ impl Tail {
         logs: &mut Logs,
         world: &World,
     ) {
-        let log = logs.get_mut(&partition.topic).expect("each watched topic has a log");
+        let log = logs.get_mut(&Dataset::Topic(partition.topic)).expect("each watched topic has a log");
         match change {
             LogChange::Committed(batch) if batch.header.attributes & CONTROL != 0 => {
                 self.partitions.entry(partition).or_default().on_marker(&batch, at, log);
@@ -71,9 +70,7 @@ impl Tail {
                 let Some(position) = self.position(partition, world) else { return };
                 let own = self.partitions.entry(partition).or_default();
                 for offset in world.checks.compacted_from(partition, position) {
-                    if let Some(index) = own.records.get(own.first_from(offset, log))
-                        && log.entries[*index].place.1 == offset
-                    {
+                    for index in &own.records[own.first_from(offset, log)..own.first_from(offset + 1, log)] {
                         log.entries[*index].removed_early.get_or_insert(Removal::Compaction);
                     }
                 }
@@ -89,29 +86,37 @@ impl Tail {
     fn add_records(&mut self, partition: TopicPartition, batch: &RecordBatch, at: Time, log: &mut Log) {
         let header = &batch.header;
         let is_transactional = header.magic >= 2 && header.attributes & TRANSACTIONAL != 0;
-        let keeps_value = self.with_values.contains(&partition.topic);
+        let keeps_value = self.service.compares_values_in(Dataset::Topic(partition.topic));
         let own = self.partitions.entry(partition).or_default();
         for record in batch.records().map_while(Result::ok) {
-            let index = log.entries.len();
-            own.records.push(index);
-            if is_transactional {
-                own.open.entry(header.producer_id).or_default().push(index);
-            } else {
-                log.commits.push(index);
+            let mut ids: Vec<_> = self.service.record_id.read_each(&record).into_iter().map(Some).collect();
+            if ids.is_empty() {
+                // In a system, a result without a marker is compared by its key.
+                let is_result = keeps_value && self.service.is_system();
+                ids.push(RecordId::Key.read(&record).filter(|_| is_result));
             }
-            log.entries.push(Entry {
-                id: self.service.record_id.read(&record),
-                place: (partition, record.offset),
-                batch: (header.base_offset, header.crc),
-                state: if is_transactional { State::Open } else { State::Committed },
-                replicated_at: at,
-                at,
-                timestamp: record.timestamp.0,
-                // A slice would keep the whole batch in memory after retention has deleted it.
-                key: record.key.as_deref().map(Bytes::copy_from_slice),
-                value: record.value.filter(|_| keeps_value),
-                removed_early: None,
-            });
+            // A slice would keep the whole batch in memory after retention has deleted it.
+            let key = record.key.as_deref().map(Bytes::copy_from_slice);
+            let batch = (header.base_offset, header.crc);
+            for id in ids {
+                let index = log.entries.len();
+                own.records.push(index);
+                if is_transactional {
+                    own.open.entry(header.producer_id).or_default().push(index);
+                } else {
+                    log.commits.push(index);
+                }
+                log.entries.push(Entry {
+                    id,
+                    position: Position::of_record((partition, record.offset)),
+                    in_kafka: Some(InKafka { batch, replicated_at: at, timestamp: record.timestamp.0 }),
+                    state: if is_transactional { State::Open } else { State::Committed },
+                    at,
+                    key: key.clone(),
+                    value: record.value.clone().filter(|_| keeps_value),
+                    removed_early: None,
+                });
+            }
         }
     }
 }
@@ -119,7 +124,7 @@ impl Tail {
 impl Partition {
     /// Returns the position in `records` of the first record at `offset` or after it.
     fn first_from(&self, offset: Offset, log: &Log) -> usize {
-        self.records.partition_point(|index| log.entries[*index].place.1 < offset)
+        self.records.partition_point(|index| log.entries[*index].position.rank < offset.0)
     }
 
     fn on_marker(&mut self, batch: &RecordBatch, at: Time, log: &mut Log) {
@@ -167,12 +172,10 @@ mod tests {
         let partition = TopicPartition::new("out", 0);
         let entry = |offset| Entry {
             id: None,
-            place: (partition, Offset(offset)),
-            batch: (Offset(offset), 0),
+            position: Position::of_record((partition, Offset(offset))),
+            in_kafka: None,
             state: State::Open,
-            replicated_at: Time::ZERO,
             at: Time::ZERO,
-            timestamp: 0,
             key: None,
             value: None,
             removed_early: None,

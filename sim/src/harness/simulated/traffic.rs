@@ -142,8 +142,10 @@ impl Collector<'_> {
             for batch in records.entries() {
                 let header = &batch.header;
                 let is_idempotent = header.magic >= 2 && header.producer_id >= 0;
-                let ids =
-                    batch.records().map_while(Result::ok).filter_map(|record| self.record_id.read(&record));
+                let ids = batch
+                    .records()
+                    .map_while(Result::ok)
+                    .flat_map(|record| self.record_id.read_each(&record));
                 let ids: Vec<Box<str>> =
                     ids.filter(|id| *id == followed.id || followed.others.contains(id)).collect();
                 for id in &ids {

@@ -8,18 +8,23 @@ mod network;
 pub(crate) mod processes;
 mod socket;
 
-use super::interface::{Clock, ConnectionId, Event, Host, ProcessEvent, ProcessId, Signal};
+use super::interface::{Clock, ConnectionId, Container, Event, Host, ProcessEvent, ProcessId, Signal};
 use bytes::Bytes;
 use network::Network;
 use processes::Process;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::process::Command;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::task::Waker;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+const LOOPBACK: [IpAddr; 2] = [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
+
+/// The time in which a process that was killed gives up its port.
+const TIME_TO_END: Duration = Duration::from_secs(1);
 
 /// The means by which another thread gives a host an event.
 #[derive(Clone)]
@@ -76,6 +81,15 @@ impl RealHost {
             self.events.push_back(event);
         }
     }
+}
+
+/// Returns whether some process has a port on loopback. It only binds, so that no server of the user's is contacted.
+fn is_in_use(port: u16) -> bool {
+    let everywhere = [IpAddr::V4(Ipv4Addr::UNSPECIFIED), IpAddr::V6(Ipv6Addr::UNSPECIFIED)];
+    // On BSD and macOS, a socket for one address does not exclude one for all, nor the reverse.
+    let addresses = LOOPBACK.into_iter().chain(everywhere.into_iter().filter(|_| !cfg!(target_os = "linux")));
+    let mut failures = addresses.filter_map(|ip| network::bind(SocketAddr::new(ip, port)).err());
+    failures.any(|error| error.kind() == io::ErrorKind::AddrInUse)
 }
 
 /// Returns the real time since 1970.
@@ -141,7 +155,25 @@ impl Host for RealHost {
         self.network.change(connection, |socket| socket.close(Duration::from_secs(30)));
     }
 
-    fn spawn(&mut self, mut command: Command, output: Option<File>, _: u32) -> io::Result<ProcessId> {
+    fn declare(&mut self, port: u16) -> io::Result<()> {
+        // The server of the previous run may still be ending.
+        let deadline = Instant::now() + TIME_TO_END;
+        while is_in_use(port) {
+            if Instant::now() >= deadline {
+                return Err(io::ErrorKind::AddrInUse.into());
+            }
+            std::thread::sleep(TIME_TO_END / 20);
+        }
+        Ok(())
+    }
+
+    fn is_listening(&self, _: ProcessId, port: u16) -> bool {
+        LOOPBACK
+            .into_iter()
+            .any(|ip| TcpStream::connect_timeout(&SocketAddr::new(ip, port), TIME_TO_END).is_ok())
+    }
+
+    fn spawn(&mut self, mut command: Command, output: Option<File>, _: Container) -> io::Result<ProcessId> {
         if let Some(output) = output {
             command.stdout(output.try_clone()?).stderr(output);
         }
@@ -151,6 +183,10 @@ impl Host for RealHost {
         let on_exit = move |exit| mailbox.post(Event::Process(id, ProcessEvent::Exited(exit)));
         self.running.insert(id, Process::start(command, on_exit)?);
         Ok(id)
+    }
+
+    fn is_running(&self, id: ProcessId) -> bool {
+        self.running.contains_key(&id)
     }
 
     fn signal(&mut self, id: ProcessId, signal: Signal) {

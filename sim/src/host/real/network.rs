@@ -57,7 +57,7 @@ impl Wake for PollWaker {
     }
 }
 
-fn bind(address: SocketAddr) -> io::Result<socket2::Socket> {
+pub(super) fn bind(address: SocketAddr) -> io::Result<socket2::Socket> {
     let socket = socket2::Socket::new(Domain::for_address(address), Type::STREAM, None)?;
     // On Unix this allows binding while closed connections linger. On Windows it would allow taking a port in use.
     socket.set_reuse_address(cfg!(unix))?;

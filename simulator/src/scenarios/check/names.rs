@@ -138,6 +138,8 @@ pub struct Names {
     pub(crate) has_service: bool,
     /// Whether a `service` step starts instances that faults can hit.
     pub(crate) has_instances: bool,
+    /// The parts of the system that a `service` step starts.
+    pub(crate) system: Option<crate::scenarios::verbs::outline::Outline>,
     /// Whether steps may name topics that are not in `topics`, because a real client can create them in time.
     pub(in crate::scenarios) allows_later_topics: bool,
     /// The name of each broker, with the paths of its log directories.

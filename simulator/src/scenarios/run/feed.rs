@@ -4,32 +4,25 @@
 //! and aborts as soon as they are acknowledged.
 
 use super::Runner;
+use super::feed_records::Series;
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
-use crate::observers::checkers::external::RecordId;
 use crate::scenarios::step::Service;
-use crate::scenarios::verbs::service::fill_in;
-use bytes::Bytes;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
-
-/// The number of different keys if the key is not the record's id.
-const KEYS: u64 = 10;
 
 /// How often the transactional producer is checked while it has work.
 const CHECK_INTERVAL: Micros = Micros(50_000);
 
 pub struct Feed {
-    service: Service,
-    record_id: RecordId,
-    /// The values, which are used in turn. There is at least one.
-    templates: Vec<String>,
-    /// Each topic, with the beginning of its records' ids.
-    topics: Vec<(Topic, String)>,
+    /// Each series, with the number of its records that were sent.
+    series: Vec<(Series, u64)>,
     began: Time,
-    /// The number of records that each topic has been given.
-    sent: u64,
-    producer: NodeId,
+    span: Micros,
+    /// The percentage of the records that are aborted.
+    aborted: u64,
+    /// `None` if all feeds are commands.
+    producer: Option<NodeId>,
     /// The number of records whose producer has reported no result yet.
     unanswered: u64,
     aborter: Option<Aborter>,
@@ -56,24 +49,14 @@ enum State {
 impl Feed {
     pub fn new(service: &Service, run: &Runner<'_>) -> Feed {
         let nodes = &run.world.nodes;
-        // The ids of `orders` are `order-0`, `order-1` and so on, unless a topic `order` is fed too.
-        let prefix = |topic: Topic| {
-            let singular = topic.name().strip_suffix('s').filter(|it| !it.is_empty() && !it.ends_with('s'));
-            singular
-                .filter(|it| service.fed().all(|other| other.name() != *it))
-                .unwrap_or(topic.name())
-                .to_owned()
-        };
-        let aborter =
-            nodes.find(ABORTING_FEEDER).filter(|_| service.aborted.is_some_and(|percent| percent > 0));
+        let aborted = u64::from(service.aborted.unwrap_or(0));
+        let aborter = nodes.find(ABORTING_FEEDER).filter(|_| aborted > 0);
         Feed {
-            service: service.clone(),
-            record_id: service.record_id(),
-            templates: service.templates(),
-            topics: service.fed().map(|topic| (topic, prefix(topic))).collect(),
+            series: Series::all_of(service).into_iter().map(|series| (series, 0)).collect(),
             began: nodes.now,
-            sent: 0,
-            producer: nodes.find(FEEDER).expect("a fed service has its producer"),
+            span: service.span(),
+            aborted,
+            producer: nodes.find(FEEDER),
             unanswered: 0,
             aborter: aborter.map(|node| Aborter { node, state: State::New, waiting: Vec::new() }),
         }
@@ -81,21 +64,24 @@ impl Feed {
 
     /// Returns when the last record is sent.
     pub fn ends(&self) -> Time {
-        self.began + self.service.span()
+        self.began + self.span
     }
 
     /// Returns whether every record is written or has failed, and every transaction has ended.
     pub fn is_done(&self) -> bool {
-        self.next_record() == Time::NEVER
+        self.next_record().is_none()
             && self.unanswered == 0
             && !self.aborter.as_ref().is_some_and(Aborter::has_work)
     }
 
-    fn next_record(&self) -> Time {
-        match self.sent < self.service.records() {
-            true => self.began + Micros(self.sent * 1_000_000 / u64::from(self.service.rate())),
-            false => Time::NEVER,
-        }
+    /// Returns the time of the next record, and the position of its series.
+    fn next_record(&self) -> Option<(Time, usize)> {
+        let unfinished = self
+            .series
+            .iter()
+            .enumerate()
+            .filter(|(_, (series, sent))| *sent < series.rate.count_in(self.span));
+        unfinished.map(|(position, (series, sent))| (self.began + series.rate.time_of(*sent), position)).min()
     }
 
     /// Returns when [`Feed::proceed`] must be called next.
@@ -105,42 +91,26 @@ impl Feed {
             .as_ref()
             .filter(|it| it.has_work())
             .map(|_| now.next_in_step(self.began, CHECK_INTERVAL));
-        self.next_record().min(check.unwrap_or(Time::NEVER))
-    }
-
-    fn record(&self, prefix: &str) -> ProducerRecord {
-        let number = self.sent;
-        let id = format!("{prefix}-{number}");
-        let template = &self.templates[(number % self.templates.len() as u64) as usize];
-        let value = Some(Bytes::from(fill_in(template, &id, number)));
-        let other_key = || Some(Bytes::from(format!("key-{}", number % KEYS)));
-        match &self.record_id {
-            RecordId::Key => ProducerRecord { key: Some(id.into()), value, headers: Vec::new() },
-            RecordId::Value | RecordId::Field(_) => {
-                ProducerRecord { key: other_key(), value, headers: Vec::new() }
-            }
-            RecordId::Header(name) => {
-                ProducerRecord { key: other_key(), value, headers: vec![(name.clone(), Some(id.into()))] }
-            }
-        }
+        self.next_record().map_or(Time::NEVER, |(at, _)| at).min(check.unwrap_or(Time::NEVER))
     }
 
     /// Sends the records that are due.
     pub fn proceed(&mut self, run: &mut Runner<'_>) {
-        while self.next_record() <= run.world.now() {
-            let percent = u64::from(self.service.aborted.unwrap_or(0));
-            let is_aborted = (self.sent + 1) * percent / 100 > self.sent * percent / 100;
-            for (topic, prefix) in &self.topics {
-                let record = self.record(prefix);
-                match self.aborter.as_mut().filter(|_| is_aborted) {
-                    Some(aborter) => aborter.waiting.push((*topic, record)),
-                    None => {
-                        self.unanswered += 1;
-                        send(self.producer, *topic, record, run);
-                    }
+        while let Some((at, position)) = self.next_record()
+            && at <= run.world.now()
+        {
+            let producer = self.producer.expect("a fed topic has its producer");
+            let (series, sent) = &mut self.series[position];
+            let record = series.record(*sent, run.world.wall_clock(producer));
+            let is_aborted = (*sent + 1) * self.aborted / 100 > *sent * self.aborted / 100;
+            *sent += 1;
+            match self.aborter.as_mut().filter(|_| is_aborted) {
+                Some(aborter) => aborter.waiting.push((series.topic, record)),
+                None => {
+                    self.unanswered += 1;
+                    send(producer, series.topic, record, run);
                 }
             }
-            self.sent += 1;
         }
         self.aborter.iter_mut().for_each(|aborter| aborter.proceed(run));
     }
@@ -148,7 +118,7 @@ impl Feed {
     /// Notes a result that the client `node` reports.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let is_of_record = matches!(delivery, Delivery::Acked { .. } | Delivery::Failed { .. });
-        if node == self.producer && is_of_record {
+        if Some(node) == self.producer && is_of_record {
             self.unanswered = self.unanswered.saturating_sub(1);
         }
         let Some(aborter) = self.aborter.as_mut().filter(|aborter| aborter.node == node) else { return };

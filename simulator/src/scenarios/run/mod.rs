@@ -27,6 +27,7 @@ mod elsewhere;
 mod entry;
 pub mod exceptions;
 pub(crate) mod feed;
+mod feed_records;
 mod fork;
 mod groups;
 #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command reports panics"))]

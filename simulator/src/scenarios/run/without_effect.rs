@@ -310,7 +310,8 @@ impl Runner<'_> {
                 process = name(node)
             )),
             Needs::Message(rule) => (network.rules.taken(*rule) == 0
-                && !self.world.request_faults.has_applied(*rule))
+                && !self.world.request_faults.has_applied(*rule)
+                && !self.world.system.has_applied(*rule))
             .then(|| "no message matched the step's filter".to_owned()),
             Needs::Links(watch, _) => network
                 .links

@@ -2,9 +2,10 @@
 
 use super::requests::Filter;
 use super::{Step, Verb, verb};
+use crate::base::part_name::PartName;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
+use crate::scenarios::problem::{Problem, list};
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::strict::objects;
@@ -24,6 +25,9 @@ const LONGEST: Micros = Micros(3600 * 1_000_000);
 #[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct InstanceStep {
+    /// In a system, the service of the instance. Default: its only service, or the one that sends the request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<PartName>,
     /// The number of the instance, from 1. Default: the one that sends the request, or else the first running one.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,14 +64,23 @@ enum Kind {
 }
 
 impl Step {
-    /// Returns whether the step starts or disturbs the processes of the user's service.
+    /// Returns whether the step starts or disturbs the processes of the user's service or system.
     pub fn is_of_service(&self) -> bool {
         use Step::{AddInstance, KillInstance, PauseInstance, Service, StopInstance};
         matches!(
             self.bare(),
             Service(_) | KillInstance(_) | StopInstance(_) | PauseInstance(_) | AddInstance(_)
-        )
+        ) || self.at_server().is_some()
     }
+}
+
+/// Checks the key `for` of the step at `path`.
+pub(super) fn check_span(span: Option<Span>, path: &Path) -> Result<(), Found> {
+    if span.is_some_and(|Span(span)| span == Micros::ZERO || span > LONGEST) {
+        let problem = Problem::new(format!("`for` takes a duration above 0, up to {}", Span(LONGEST)));
+        return Err((path.key("for"), problem));
+    }
+    Ok(())
 }
 
 impl InstanceStep {
@@ -76,7 +89,7 @@ impl InstanceStep {
             before: self.before.as_ref(),
             after: self.after.as_ref(),
             from: None,
-            instance: self.instance.map(InstanceId),
+            instance: None,
             topic: self.topic.as_ref(),
             name: self.name.as_ref(),
         }
@@ -99,6 +112,8 @@ impl InstanceStep {
             names,
             path,
         )?;
+        self.check_service(kind, names, path)?;
+        check_span(self.span, path)?;
         match (kind, self.instance, self.span) {
             (_, Some(number), _) if !(1..=MOST_INSTANCES).contains(&number) => {
                 fail("instance", &format!("instances have the numbers 1 to {MOST_INSTANCES}"))
@@ -109,31 +124,60 @@ impl InstanceStep {
             (Kind::Pause, _, None) => {
                 Err((path.clone(), Problem::new("a pause needs its duration in `for`")))
             }
-            (_, _, Some(Span(span))) if span == Micros::ZERO || span > LONGEST => {
-                fail("for", &format!("`for` takes a duration above 0, up to {}", Span(LONGEST)))
-            }
             _ if self.expire && kind != Kind::Pause => fail("expire", "only `pause_instance` has `expire`"),
             _ => Ok(()),
         }
     }
 
-    /// Returns the running instance that the step means now.
-    fn target(&self, run: &Runner<'_>) -> Option<InstanceId> {
-        run.world.instances.running().find(|id| self.instance.is_none_or(|number| number == id.0))
+    fn check_service(&self, kind: Kind, names: &Names, path: &Path) -> Result<(), Found> {
+        let known: Vec<&str> =
+            names.system.iter().flat_map(|system| &system.services).map(|one| one.name.text()).collect();
+        let waits = self.filter().moment().is_some();
+        let problem = match self.service {
+            Some(_) if known.is_empty() => Problem::new("only a system has services with names"),
+            Some(service) if !known.contains(&service.text()) => {
+                Problem::new(format!("the system has no service `{service}`"))
+                    .near_or_list(service.text(), known)
+            }
+            Some(_) if waits && self.instance.is_none() => {
+                Problem::new("with `before` or `after`, `service` needs the number in `instance`")
+            }
+            None if known.len() > 1 && (self.instance.is_some() || kind == Kind::Add && !waits) => {
+                let problem = Problem::new("the system has several services, so this step needs `service`");
+                return Err((path.clone(), problem.help(format!("expected one of {}", list(&known)))));
+            }
+            _ => return Ok(()),
+        };
+        Err((path.key("service"), problem))
+    }
+
+    /// Returns the service that the step names, or else the first one.
+    fn service_in(&self, run: &Runner<'_>) -> Option<PartName> {
+        self.service.or_else(|| Some(run.ready.names.system.as_ref()?.services.first()?.name))
+    }
+
+    /// Returns the instance whose number the step has.
+    fn named(&self, run: &Runner<'_>) -> Option<InstanceId> {
+        self.instance.map(|number| InstanceId { service: self.service_in(run), number })
+    }
+
+    /// Returns the instance that the step hits or adds now.
+    fn target(&self, kind: Kind, run: &Runner<'_>) -> Option<InstanceId> {
+        let instances = &run.world.instances;
+        match (kind, self.named(run)) {
+            (Kind::Add, _) => instances.next_free(self.service_in(run)),
+            (_, Some(named)) => instances.running().find(|id| *id == named),
+            (_, None) => instances.running().find(|id| self.service.is_none() || id.service == self.service),
+        }
     }
 
     fn no_effect(&self, kind: Kind, run: &Runner<'_>) -> Option<String> {
-        match (kind, self.instance) {
+        match (kind, self.named(run)) {
             _ if self.filter().moment().is_some() => None,
             _ if run.world.instances.is_empty() => Some("the service has not started yet".to_owned()),
-            (Kind::Add, _) => run
-                .world
-                .instances
-                .next_free()
-                .is_none()
-                .then(|| format!("the service has {MOST_INSTANCES} instances")),
-            _ if self.target(run).is_some() => None,
-            (_, Some(number)) => Some(format!("instance {number} is not running at this moment")),
+            _ if self.target(kind, run).is_some() => None,
+            (Kind::Add, _) => Some(format!("the service has {MOST_INSTANCES} instances")),
+            (_, Some(named)) => Some(format!("{named} is not running at this moment")),
             (_, None) => Some("no instance is running at this moment".to_owned()),
         }
     }
@@ -151,20 +195,15 @@ impl InstanceStep {
             Kind::Add => ("add", InstanceFault::Add { lifetime: span }),
         };
         if self.filter().moment().is_some() {
-            let whom = self
-                .instance
-                .filter(|_| kind != Kind::Add)
-                .map_or("an instance".to_owned(), |number| InstanceId(number).to_string());
-            return self.filter().wait(
-                (&format!("{verb} {whom}"), Action::Instance(fault)),
-                Some(1),
-                run,
-                at,
-            );
+            let instance = self.named(run);
+            let whom =
+                instance.filter(|_| kind != Kind::Add).map_or("an instance".to_owned(), |id| id.to_string());
+            let filter = Filter { instance, ..self.filter() };
+            return filter.wait((&format!("{verb} {whom}"), Action::Instance(fault)), Some(1), run, at);
         }
         if self.no_effect(kind, run).is_none() {
-            let target = self.target(run).or(run.world.instances.next_free());
-            run.world.hit_instance(target.expect("the step has an effect"), fault, None);
+            let target = self.target(kind, run).expect("the step has an effect");
+            run.world.hit_instance(target, fault, None);
         }
         Ok(())
     }

@@ -263,7 +263,7 @@ impl Step {
             | Step::StopInstance(step)
             | Step::PauseInstance(step)
             | Step::AddInstance(step) => Some(&step.name),
-            _ => None,
+            _ => self.at_server().map(|step| &step.name),
         }
     }
 }

@@ -15,6 +15,7 @@ pub(in crate::scenarios) mod author;
 mod capacity;
 mod client_quotas;
 pub(in crate::scenarios) mod disks;
+pub mod expectation;
 pub(in crate::scenarios) mod groups;
 mod initial;
 mod instances;
@@ -24,6 +25,7 @@ pub(in crate::scenarios) mod machines;
 mod membership;
 pub(in crate::scenarios) mod messages;
 pub(in crate::scenarios) mod operators;
+pub mod outline;
 pub(in crate::scenarios) mod picture;
 mod prepared_transactions;
 mod processes;
@@ -31,6 +33,7 @@ pub(in crate::scenarios) mod quorum;
 mod records;
 mod requests;
 mod restarts;
+mod servers;
 pub mod service;
 mod share;
 mod skip;
@@ -63,6 +66,7 @@ pub use {
 
 pub use acls::AclStep;
 pub use picture::{PicturePart, Show};
+pub use servers::ServerStep;
 pub use share::{SetGroup, ShareSubscribe};
 pub use {instances::InstanceStep, requests::Respond, requests::Victim, service::Service};
 
@@ -579,4 +583,21 @@ verbs! {
     /// Ends the SASL sessions of a user. A broker closes each connection at its next request, and the client must log
     /// in again. Takes the user's name.
     ExpireUserSessions(String) = "expire_user_sessions", Fault;
+    /// Loses one request to a `server` of the system, and closes its connection.
+    LoseRequest(ServerStep) = "lose_request", Fault;
+    /// Lets a `server` of the system get one request, loses the reply, and closes the connection.
+    LoseReply(ServerStep) = "lose_reply", Fault;
+    /// Answers one HTTP request to a `server` of the system with the status 503. The server does not get it.
+    Answer503(ServerStep) = "answer_503", Fault;
+    /// Holds one request to a `server` of the system `for` a time, or with `reply` its reply. The bytes arrive even if
+    /// their sender has given up.
+    DelayConnection(ServerStep) = "delay_connection", Fault;
+    /// Kills the instance to which a `server` of the system replies, and starts it again after `for`.
+    KillCaller(ServerStep) = "kill_caller", Fault;
+    /// Freezes the instance to which a `server` of the system replies `for` a time.
+    PauseCaller(ServerStep) = "pause_caller", Fault;
+    /// Closes the connections of all services and feeds to a `server` of the system, and refuses new ones `for` a time.
+    RefuseConnections(ServerStep) = "refuse_connections", Fault;
+    /// Kills a `server` of the system that is `killable`, and starts it again after `for`.
+    KillServer(ServerStep) = "kill_server", Fault;
 }

@@ -1,5 +1,7 @@
 //! The step `service`, which starts the user's command, feeds it, and says what its output must be.
 
+use super::expectation::{Dataset, Expectation, topic_named};
+use super::outline::Outline;
 use super::{Verb, verb};
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
 use crate::observers::checkers::external::{RecordId, field_of};
@@ -9,23 +11,21 @@ use crate::scenarios::cluster::{ClientSpec, TopicSpec};
 use crate::scenarios::eras;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::Names;
-use crate::scenarios::problem::{Problem, near};
+use crate::scenarios::problem::Problem;
 use crate::scenarios::run::feed::Feed;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::{Many, Setting, Span, Table};
-use crate::simulation::instances::{Expiring, MOST_INSTANCES};
-use kafka::coordinator::is_internal;
+use crate::simulation::instances::{Expiring, InstanceId, MOST_INSTANCES};
+use crate::simulation::system::{Stage, SystemOrder};
 use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::str::FromStr;
 
 /// The most records per second in each topic.
 pub const HIGHEST_RATE: u32 = 10_000;
@@ -37,7 +37,7 @@ const MOST_RECORDS: u64 = 5_000_000;
 const MOST_BYTES: u64 = 1 << 30;
 
 /// The longest value, in bytes. With its key and headers it fits into Kafka's default `max.request.size`.
-const LONGEST_VALUE: usize = 1_000_000;
+pub const LONGEST_VALUE: usize = 1_000_000;
 
 /// The range of `for` and `catch_up`.
 const SPANS: std::ops::RangeInclusive<Micros> = Micros(1_000_000)..=Micros(24 * 3600 * 1_000_000);
@@ -71,7 +71,7 @@ pub struct Service {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub record_id: Option<String>,
     /// The guarantees, each as `IN:OUT:GUARANTEE`. OUT is one or more topics, separated by commas. The guarantees are
-    /// `at-least-once`, `exactly-once`, `in-order`, `same-as-without-faults` and `at-least-as-without-faults`.
+    /// `at-least-once`, `exactly-once`, `in-order`, `never`, `same-as-without-faults` and `at-least-as-without-faults`.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub expect: Many<String>,
     /// What else fails the verdict, as in `--fail-on`.
@@ -95,6 +95,9 @@ pub struct Service {
     /// `2026-01-01`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<String>,
+    /// The parts of a system, in place of `instances`, `feed`, `rate`, `values` and `record_id`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<Outline>,
 }
 
 objects!(Service);
@@ -103,100 +106,9 @@ fn is_empty(many: &Many<String>) -> bool {
     many.0.is_empty()
 }
 
-/// What a service promises about its output.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Guarantee {
-    AtLeastOnce,
-    ExactlyOnce,
-    InOrder,
-    SameAsWithoutFaults,
-    AtLeastAsWithoutFaults,
-}
-
-impl Guarantee {
-    const ALL: [Guarantee; 5] = [
-        Guarantee::AtLeastOnce,
-        Guarantee::ExactlyOnce,
-        Guarantee::InOrder,
-        Guarantee::SameAsWithoutFaults,
-        Guarantee::AtLeastAsWithoutFaults,
-    ];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Guarantee::AtLeastOnce => "at-least-once",
-            Guarantee::ExactlyOnce => "exactly-once",
-            Guarantee::InOrder => "in-order",
-            Guarantee::SameAsWithoutFaults => "same-as-without-faults",
-            Guarantee::AtLeastAsWithoutFaults => "at-least-as-without-faults",
-        }
-    }
-
-    /// Returns whether the output is compared with that of a run without faults, and not with the input.
-    pub fn needs_baseline(self) -> bool {
-        matches!(self, Guarantee::SameAsWithoutFaults | Guarantee::AtLeastAsWithoutFaults)
-    }
-}
-
-/// A guarantee for the records that go from one topic to any of some others.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Expectation {
-    pub input: Topic,
-    pub outputs: Vec<Topic>,
-    pub guarantee: Guarantee,
-}
-
-/// Returns the topic with this name, if clients may write to it.
-pub fn topic_named(name: &str) -> Result<Topic, String> {
-    match Topic::is_legal_name(name) {
-        true if is_internal(name) => Err(format!("`{name}` is an internal topic of Kafka")),
-        true => Ok(Topic::new(name)),
-        false => {
-            Err(format!("`{name}` is not a topic name: expected 1 to 249 letters, digits, `.`, `_` and `-`"))
-        }
-    }
-}
-
 /// Returns the value of the fed record with this id and number.
 pub(in crate::scenarios) fn fill_in(template: &str, id: &str, number: u64) -> String {
     template.replace("{id}", id).replace("{number}", &number.to_string())
-}
-
-impl FromStr for Expectation {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Expectation, String> {
-        let [input, outputs, guarantee] = text.split(':').map(str::trim).collect::<Vec<_>>()[..] else {
-            return Err("expected IN:OUT:GUARANTEE, as in orders:invoices:at-least-once".to_owned());
-        };
-        let names = Guarantee::ALL.map(Guarantee::name);
-        let Some(guarantee) =
-            Guarantee::ALL.into_iter().find(|known| known.name().eq_ignore_ascii_case(guarantee))
-        else {
-            let suggestion =
-                near(guarantee, names).map_or(String::new(), |near| format!("did you mean `{near}`? "));
-            return Err(format!(
-                "there is no guarantee `{guarantee}`; {suggestion}expected one of {}",
-                names.join(", ")
-            ));
-        };
-        let (input, mut topics) = (topic_named(input)?, Vec::new());
-        for output in outputs.split(',') {
-            let output = topic_named(output.trim())?;
-            if output == input || topics.contains(&output) {
-                return Err(format!("the topic `{output}` is named twice"));
-            }
-            topics.push(output);
-        }
-        Ok(Expectation { input, outputs: topics, guarantee })
-    }
-}
-
-impl fmt::Display for Expectation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let outputs: Vec<&str> = self.outputs.iter().map(|topic| topic.name()).collect();
-        write!(f, "{}:{}:{}", self.input, outputs.join(","), self.guarantee.name())
-    }
 }
 
 impl Scenario {
@@ -211,8 +123,11 @@ impl Scenario {
     pub(in crate::scenarios) fn declare_service(&mut self, asked: Option<&Era>) {
         let Some(service) = self.service().cloned() else { return };
         let brokers = Names::declared_in(self).map_or(1, |names| names.brokers.len());
-        let named = service.expectations().flat_map(|one| [one.input].into_iter().chain(one.outputs));
-        for topic in service.fed().chain(named) {
+        let expectations: Vec<Expectation> = service.expectations().collect();
+        let named = expectations.iter().flat_map(Expectation::datasets).filter_map(Dataset::topic);
+        let further =
+            service.system.iter().flat_map(|system| &system.topics).filter_map(|name| topic_named(name).ok());
+        for topic in service.fed().into_iter().chain(named).chain(further) {
             let spec = TopicSpec {
                 partitions: Some(3),
                 replication_factor: Some(brokers.min(3) as i16),
@@ -228,7 +143,7 @@ impl Scenario {
         let transactional = [("transactional.id", ABORTING_FEEDER), ("retries", "2147483647")];
         let producers = [(FEEDER, in_order, true), (ABORTING_FEEDER, transactional, service.aborts())];
         for (name, settings, _) in
-            producers.into_iter().filter(|(.., is_needed)| *is_needed && service.is_fed())
+            producers.into_iter().filter(|(.., is_needed)| *is_needed && !service.fed().is_empty())
         {
             let settings = settings.into_iter().chain([("acks", "all")]);
             let settings =
@@ -239,8 +154,9 @@ impl Scenario {
 }
 
 impl Service {
+    /// Returns whether the run has a time with input and faults, after which the service must catch up.
     pub fn is_fed(&self) -> bool {
-        !self.feed.0.is_empty()
+        !self.feed.0.is_empty() || self.system.is_some()
     }
 
     /// Returns whether the command is a test that ends by itself, and not a service.
@@ -252,14 +168,31 @@ impl Service {
         self.aborted.is_some_and(|percent| percent > 0)
     }
 
-    /// Returns the valid topics in `feed`.
-    pub fn fed(&self) -> impl Iterator<Item = Topic> {
-        self.feed.0.iter().filter_map(|name| topic_named(name).ok())
+    /// Returns the different valid topics to which Trial writes.
+    pub fn fed(&self) -> Vec<Topic> {
+        let mut topics: Vec<Topic> = self.feed.0.iter().filter_map(|name| topic_named(name).ok()).collect();
+        for topic in self.system.iter().flat_map(|system| &system.feeds).filter_map(|feed| feed.topic()) {
+            if !topics.contains(&topic) {
+                topics.push(topic);
+            }
+        }
+        topics
     }
 
     /// Returns the valid entries of `expect`.
     pub fn expectations(&self) -> impl Iterator<Item = Expectation> {
-        self.expect.0.iter().filter_map(|text| text.parse().ok())
+        self.expect.0.iter().filter_map(|text| text.parse().ok()).map(|expectation| match &self.system {
+            Some(system) => system.resolve(expectation),
+            None => expectation,
+        })
+    }
+
+    /// Returns the instances that the step starts.
+    pub fn instance_ids(&self) -> Vec<InstanceId> {
+        match &self.system {
+            Some(system) => system.instances(),
+            None => (1..=self.instances.unwrap_or(1)).map(InstanceId::of_command).collect(),
+        }
     }
 
     pub fn rate(&self) -> u32 {
@@ -270,9 +203,17 @@ impl Service {
         self.span.map_or(Micros(60_000_000), |span| span.0)
     }
 
-    /// Returns the number of records for each fed topic.
-    pub fn records(&self) -> u64 {
-        self.span().millis() * u64::from(self.rate()) / 1000
+    /// Returns the number of records in all feeds, and the bytes of their templates.
+    fn load(&self) -> (u64, u64) {
+        let mut records = self.span().millis() * u64::from(self.rate()) / 1000 * self.feed.0.len() as u64;
+        let lengths = self.values.0.iter().map(String::len).sum::<usize>() as u64;
+        let mut bytes = records.saturating_mul(lengths) / self.values.0.len().max(1) as u64;
+        for feed in self.system.iter().flat_map(|system| &system.feeds) {
+            let count = feed.pace().count_in(self.span());
+            records += count;
+            bytes += count * feed.records.as_ref().map_or(0, |records| records.mean_length() as u64);
+        }
+        (records, bytes)
     }
 
     pub fn catch_up(&self) -> Micros {
@@ -285,6 +226,9 @@ impl Service {
     }
 
     pub fn record_id(&self) -> RecordId {
+        if self.system.is_some() {
+            return RecordId::Marker;
+        }
         self.record_id.as_ref().and_then(|text| text.parse().ok()).unwrap_or(RecordId::Key)
     }
 
@@ -296,7 +240,7 @@ impl Service {
         let path = match self.record_id() {
             RecordId::Value => return vec!["{id}".to_owned()],
             RecordId::Field(path) => path,
-            RecordId::Key | RecordId::Header(_) => "id".to_owned(),
+            RecordId::Key | RecordId::Header(_) | RecordId::Marker => "id".to_owned(),
         };
         let mut value = serde_json::json!("{id}");
         for name in path.rsplit('.') {
@@ -336,6 +280,25 @@ impl Service {
         Ok(())
     }
 
+    fn check_system(&self) -> Result<(), (&'static str, String)> {
+        let Some(system) = &self.system else { return Ok(()) };
+        let of_command = [
+            ("instances", self.instances.is_some()),
+            ("feed", !self.feed.0.is_empty()),
+            ("rate", self.rate.is_some()),
+            ("values", !self.values.0.is_empty()),
+            ("record_id", self.record_id.is_some()),
+        ];
+        if let Some((key, _)) = of_command.into_iter().find(|(_, is_given)| *is_given) {
+            return Err((key, "with a system, only the system file decides this".to_owned()));
+        }
+        system.check().map_err(|what| ("system", what))?;
+        if self.aborted.is_some() && self.fed().is_empty() {
+            return Err(("aborted", "it has no effect, because no topic is fed".to_owned()));
+        }
+        Ok(())
+    }
+
     /// Checks the values of the step.
     ///
     /// # Errors
@@ -343,6 +306,7 @@ impl Service {
     pub fn check(&self) -> Result<(), (&'static str, String)> {
         let ensure =
             |key, is_right: bool, what: &str| if is_right { Ok(()) } else { Err((key, what.to_owned())) };
+        self.check_system()?;
         let instances = (1..=MOST_INSTANCES).contains(&self.instances.unwrap_or(1));
         ensure("instances", instances, &format!("expected 1 to {MOST_INSTANCES} instances"))?;
         for (index, name) in self.feed.0.iter().enumerate() {
@@ -377,13 +341,11 @@ impl Service {
         ensure("for", SPANS.contains(&self.span()), &spans)?;
         ensure("catch_up", SPANS.contains(&self.catch_up()), &spans)?;
         ensure("aborted", self.aborted.unwrap_or(0) <= 90, "expected a percentage from 0 to 90")?;
-        let records = self.records() * self.feed.0.len() as u64;
+        let (records, bytes) = self.load();
         let too_many = format!("{records} records would be written, and the limit is {MOST_RECORDS}");
         ensure("for", records <= MOST_RECORDS, &too_many)?;
-        let lengths = self.values.0.iter().map(String::len);
         let too_long = format!("a value is longer than the limit of {LONGEST_VALUE} bytes");
-        ensure("values", lengths.clone().all(|length| length <= LONGEST_VALUE), &too_long)?;
-        let bytes = records * lengths.sum::<usize>() as u64 / self.values.0.len().max(1) as u64;
+        ensure("values", self.values.0.iter().all(|value| value.len() <= LONGEST_VALUE), &too_long)?;
         let too_large =
             format!("{} MiB would be written, and the limit is {} MiB", bytes >> 20, MOST_BYTES >> 20);
         ensure("values", bytes <= MOST_BYTES, &too_large)?;
@@ -401,6 +363,9 @@ impl Service {
     /// being fetched. Once one instance has connected, the rest is awaited only for a limited time.
     fn has_connected(&self, run: &Runner<'_>) -> bool {
         let Some(first_request) = run.world.instances.first_request else { return false };
+        if self.system.is_some() && run.world.system.stage < Stage::Listening {
+            return false;
+        }
         self.missing(run).is_none() || run.world.now() >= first_request + self.patience()
     }
 
@@ -410,7 +375,8 @@ impl Service {
         let mut partitions = run.world.nodes.control_plane().partitions().into_iter();
         let is_shared = |of| run.world.checks.shared_partitions().any(|(shared, _)| shared == of);
         let is_read = |of| instances.fetch_offset(of).is_some() || is_shared(of);
-        let unread = partitions.find(|of| self.fed().any(|topic| topic == of.topic) && !is_read(*of));
+        let fed = self.fed();
+        let unread = partitions.find(|of| fed.contains(&of.topic) && !is_read(*of));
         let unconnected = instances.unconnected().next().filter(|_| !self.is_test());
         let unconnected = unconnected.map(|instance| format!("{instance} has not connected"));
         unconnected.or(unread.map(|partition| format!("no instance has fetched {partition}")))
@@ -426,14 +392,18 @@ impl Verb<Box<Service>> for verb::Service {
             return Err((path.clone(), problem));
         }
         names.has_instances = !service.is_test();
+        names.system.clone_from(&service.system);
         Ok(())
     }
 
     fn check(service: &Box<Service>, names: &Names, path: &Path) -> Result<(), Found> {
         if !names.has_real_clients {
             let problem = Problem::new("this scenario tests a program of your own");
-            let help = "run it with `trial test FILE -- COMMAND`. `trial view` and `trial why` take the `.session` \
-                        file that `trial test` has saved beside it";
+            let what = if service.system.is_some() { "--system SYSTEM" } else { "-- COMMAND" };
+            let help = format!(
+                "run it with `trial test FILE {what}`. `trial view` and `trial why` take the `.session` file that \
+                 `trial test` has saved beside it"
+            );
             return Err((path.clone(), problem.help(help)));
         }
         service.check().map_err(|(key, what)| (path.key(key), Problem::new(what)))
@@ -444,10 +414,14 @@ impl Verb<Box<Service>> for verb::Service {
         let lacks = |what: &str| {
             Err(Problem::new(format!("Kafka {release} has no {what}")).help("use 0.11.0 or later"))
         };
+        let feeds = service.system.iter().flat_map(|system| &system.feeds);
+        let has_headers =
+            feeds.filter_map(|feed| feed.records.as_ref()).any(|records| !records.headers.is_empty());
         // Transactions and record headers came with the same record format.
         match (ApiKey::InitProducerId.newest_version(release), service.record_id()) {
             (None, _) if service.aborts() => lacks("transactions, so no record can be aborted"),
             (None, RecordId::Header(_)) => lacks("record headers"),
+            (None, _) if has_headers => lacks("record headers"),
             _ => Ok(()),
         }
     }
@@ -458,46 +432,50 @@ impl Verb<Box<Service>> for verb::Service {
             (true, true) => Expiring::Dispensable,
             (true, false) => Expiring::All,
         };
-        run.world.start_instances(service.instances.unwrap_or(1));
-        let (own, service) = (Service::clone(service), Service::clone(service));
-        // The server ends a run whose service never connects, and a test may connect as late as it likes.
-        run.then_check_until("the service has connected".to_owned(), Micros(u64::MAX / 4), move |run| {
+        // The server ends a run whose system never starts, and a test may connect as late as it likes.
+        let without_limit = Micros(u64::MAX / 4);
+        let instances = service.instance_ids();
+        if let Some(system) = &service.system {
+            let listening = system.services.iter().filter(|service| service.listens);
+            run.world.instances.listening = listening.map(|service| service.name).collect();
+            run.world.system.order(SystemOrder::Prepare);
+            run.then_check_until("the servers are ready".to_owned(), without_limit, |run| {
+                run.world.system.stage >= Stage::Prepared
+            });
+            run.then(move |run, _| {
+                run.world.start_instances(instances);
+                Ok(())
+            });
+        } else {
+            run.world.start_instances(instances);
+        }
+        let own = Service::clone(service);
+        run.then_check_until("the service has connected".to_owned(), without_limit, move |run| {
             own.has_connected(run)
         });
+        let service = Service::clone(service);
         run.then(move |run, _| {
             if let Some(missing) = service.missing(run) {
                 let text = format!("Trial waits no longer, although {missing}.");
                 run.world.recorder.say(Voice::Says, &text);
             }
             if service.is_fed() {
-                let (topics, span) = (service.feed.0.join(", "), Span(service.span()));
-                run.heading(&format!("feed {topics} with {} records a second for {span}", service.rate()));
+                let span = Span(service.span());
+                if service.system.is_some() {
+                    run.heading(&format!("feed the system for {span}"));
+                    run.world.system.order(SystemOrder::Feed);
+                } else {
+                    let topics = service.feed.0.join(", ");
+                    run.heading(&format!(
+                        "feed {topics} with {} records a second for {span}",
+                        service.rate()
+                    ));
+                }
                 let feed = Feed::new(&service, run);
                 run.start_feed(feed);
             }
             Ok(())
         });
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_expectation_is_written_as_it_is_read() {
-        let text = "orders:invoices,orders.dlt:exactly-once";
-        assert_eq!(text.parse::<Expectation>().unwrap().to_string(), text);
-        let wrong = [
-            ("orders:invoices", "IN:OUT:GUARANTEE"),
-            ("orders:invoices:at-least-one", "did you mean `at-least-once`"),
-            ("orders:a,orders:in-order", "named twice"),
-            ("orders::in-order", "not a topic name"),
-            ("__consumer_offsets:a:in-order", "internal"),
-        ];
-        for (text, wanted) in wrong {
-            assert!(text.parse::<Expectation>().unwrap_err().contains(wanted), "{text}");
-        }
     }
 }

@@ -2,10 +2,10 @@
 
 use super::images::{self, Image};
 use super::variables::{self, Values, substituted};
-use super::yaml::{self, Yaml};
 use super::{Node, Origin, check_count, is_only_of_brokers};
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::{self, Property, last_of_each_name};
+use crate::cli::yaml::{self, Repeated, Yaml};
 use simulator::scenarios::limits::BROKERS;
 use simulator::scenarios::problem::Problem;
 use std::path::{Path, PathBuf};
@@ -49,7 +49,11 @@ impl Service {
             }
             if let Some(file) = extends.text_at(&["file"]) {
                 let source = properties::source(&beside(extends, file), "Compose");
-                other_file = yaml::parse(&*source.map_err(|error| extends.place.problem(error))?)?.pop();
+                other_file = yaml::parse(
+                    &*source.map_err(|error| extends.place.problem(error))?,
+                    Repeated::LastCounts,
+                )?
+                .pop();
             }
             let name = extends.text().or(extends.text_at(&["service"])).unwrap_or_default();
             let base = other_file.as_ref().unwrap_or(document).at(&["services", name]);

@@ -5,10 +5,10 @@ mod describe;
 mod images;
 mod strimzi;
 mod variables;
-mod yaml;
 
 use super::notes::Notes;
 use crate::cli::properties::{self, Place, Property, plain_text};
+use crate::cli::yaml::{self, Repeated, Yaml};
 use kafka::config::{ConfigKind, Definition};
 use simulator::scenarios::limits::{BROKERS, CONTROLLERS};
 use simulator::scenarios::problem::Problem;
@@ -16,7 +16,6 @@ use simulator::scenarios::source::Source;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use yaml::Yaml;
 
 /// Keys that a Compose file or a Kubernetes resource has, and a properties file does not.
 const YAML_KEYS: [&str; 5] = ["services", "environment", "env_file", "apiVersion", "kind"];
@@ -129,7 +128,7 @@ fn starts_with_setting(line: &str) -> bool {
 /// Returns the nodes of a Compose file, and adds Kubernetes resources to `resources`.
 fn read_yaml(source: &Source, resources: &mut Vec<Yaml>, notes: &mut Notes) -> Result<Vec<Node>, Problem> {
     let (mut nodes, earlier) = (Vec::new(), resources.len());
-    for document in yaml::parse(source)? {
+    for document in yaml::parse(source, Repeated::LastCounts)? {
         match document.get("items") {
             Some(items) => resources.extend_from_slice(items.items()),
             None if document.get("kind").is_some() => resources.push(document),

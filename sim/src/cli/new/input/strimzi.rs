@@ -3,10 +3,10 @@
 //! Strimzi gives `spec.kafka.config` to all nodes, brokers and controllers alike, except for the options that it
 //! manages itself (`KafkaClusterSpec.FORBIDDEN_PREFIXES`).
 
-use super::yaml::Yaml;
 use super::{Input, Node, Origin, Placement, Topic, check_count};
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::Property;
+use crate::cli::yaml::Yaml;
 use kafka::era::Era;
 use simulator::scenarios::limits::{BROKERS, PARTITIONS};
 use simulator::scenarios::problem::Problem;

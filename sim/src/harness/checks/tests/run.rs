@@ -5,7 +5,7 @@ use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::history::audit::{Audit, LostRecord, Records, Transactions};
 use crate::harness::history::conduct::Work;
 use crate::harness::history::{
-    ClusterHistory, Ending, Entry, Log, Observations, Positions, Removal, ServiceHistory, State,
+    ClusterHistory, Ending, Entry, InKafka, Lane, Log, Observations, Position, Positions, Removal, ServiceHistory, State,
 };
 use crate::harness::plan::{Role, ServicePlan, Strictness, WrittenFaults};
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use kafka::era::Era;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::observers::checkers::external::RecordId;
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ pub const IN_ORDER: &str = "invoices:in-order";
 pub const SAME: &str = "invoices:same-as-without-faults";
 pub const AT_LEAST_AS: &str = "invoices:at-least-as-without-faults";
 
-pub const INSTANCE: InstanceId = InstanceId(1);
+pub const INSTANCE: InstanceId = InstanceId::of_command(1);
 
 /// The ids of the input, which has them at the offsets 0 to 3 of one partition.
 pub const ALL: &str = "a b c d";
@@ -68,7 +69,9 @@ impl Run {
     /// Returns a run without output. `expected` is an expectation without its input, as in `invoices:in-order`.
     pub fn of(expected: &str) -> Run {
         let plan = ServicePlan {
-            role: Role::Service { instances: 1 },
+            role: Role::Service,
+            instances: vec![INSTANCE],
+            system: None,
             fed: vec![Topic::new("orders")],
             span: Micros(4_000_000),
             expectations: vec![format!("orders:{expected}").parse().unwrap()],
@@ -79,7 +82,7 @@ impl Run {
             strictness: Strictness::read(&[]).unwrap(),
             written_faults: WrittenFaults::None,
         };
-        let logs = ["orders", "invoices", "rejects"].map(|topic| (Topic::new(topic), Log::default()));
+        let logs = ["orders", "invoices", "rejects"].map(|topic| (Dataset::Topic(Topic::new(topic)), Log::default()));
         let mut observed = Observations { logs: logs.into(), ..Observations::default() };
         let received = Some((second(1), second(4)));
         let work = Work { is_member: true, received, has_produced: true, has_committed: true };
@@ -114,7 +117,7 @@ impl Run {
     }
 
     fn log(&mut self, topic: &str) -> &mut Log {
-        self.observed().logs.get_mut(&Topic::new(topic)).unwrap()
+        self.observed().logs.get_mut(&Dataset::Topic(Topic::new(topic))).unwrap()
     }
 
     /// Appends a record for each word, which is `ID` or `ID=VALUE`.
@@ -125,18 +128,16 @@ impl Run {
             let at = self.now;
             let (id, value) = record.split_once('=').unwrap_or((record, ""));
             let log = self.log(topic);
-            let offset = Offset(log.entries.iter().filter(|entry| entry.place.0 == partition).count() as i64);
+            let offset = Offset(log.entries.iter().filter(|entry| entry.position.lane == Lane::Partition(partition)).count() as i64);
             if state == State::Committed {
                 log.commits.push(log.entries.len());
             }
             log.entries.push(Entry {
                 id: Some(id.into()),
-                place: (partition, offset),
-                batch: (offset, 0),
+                position: Position::of_record((partition, offset)),
+                in_kafka: Some(InKafka { batch: (offset, 0), replicated_at: at, timestamp: at.millis() as i64 }),
                 state,
-                replicated_at: at,
                 at,
-                timestamp: at.millis() as i64,
                 key: Some(Bytes::from(id.to_owned())),
                 value: Some(Bytes::from(value.to_owned())),
                 removed_early: None,

@@ -1,5 +1,6 @@
 //! The part of a record that identifies it to the user's application (`trial serve --record-id`).
 
+use crate::base::markers::markers_in;
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::Record;
 use serde_json::value::RawValue;
@@ -7,6 +8,8 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 use std::str::FromStr;
 use std::sync::Arc;
+
+const MARKER: &str = "marker";
 
 /// The part of a record that holds its id.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,21 +22,43 @@ pub enum RecordId {
     Header(String),
     /// A string or a number in a value that is a JSON object. Dots separate the names of nested fields.
     Field(String),
+    /// A marker of a system's feed, anywhere in the record. A record can have several.
+    Marker,
 }
 
 /// The ids of consecutive records. A record that lacks the key, value or header has no id.
 pub(super) type Ids = Arc<[Option<Box<str>>]>;
 
 impl RecordId {
-    /// Returns the id of a record. Bytes that are not UTF-8 are written as `0x` and hexadecimal digits.
+    /// Returns the id of a record. Of several markers it is the lowest. Bytes that are not UTF-8 are written as `0x`
+    /// and hexadecimal digits.
     pub fn read(&self, record: &Record) -> Option<Box<str>> {
         let bytes = match self {
             RecordId::Key => record.key.as_ref(),
             RecordId::Value => record.value.as_ref(),
             RecordId::Header(name) => record.headers.iter().rfind(|(header, _)| header == name)?.1.as_ref(),
             RecordId::Field(path) => return field_of(record.value.as_ref()?, path),
+            RecordId::Marker => return self.read_each(record).into_iter().next(),
         }?;
         Some(std::str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes).into(), Box::from))
+    }
+
+    /// Returns all different ids of a record.
+    pub fn read_each(&self, record: &Record) -> Vec<Box<str>> {
+        if *self != RecordId::Marker {
+            return Vec::from_iter(self.read(record));
+        }
+        let headers = record.headers.iter().map(|(_, value)| value);
+        let parts = [&record.key, &record.value].into_iter().chain(headers);
+        markers_in(&parts.filter_map(Option::as_deref).collect::<Vec<_>>())
+    }
+
+    /// Reads the text of a session file, which unlike an option can also name markers.
+    ///
+    /// # Errors
+    /// What was expected instead.
+    pub fn of_session(text: &str) -> Result<RecordId, String> {
+        if text == MARKER { Ok(RecordId::Marker) } else { text.parse() }
     }
 
     /// Returns the ids of the records in `batches`.
@@ -88,6 +113,7 @@ impl fmt::Display for RecordId {
             RecordId::Value => f.write_str("value"),
             RecordId::Header(name) => write!(f, "header:{name}"),
             RecordId::Field(path) => write!(f, "json:{path}"),
+            RecordId::Marker => f.write_str(MARKER),
         }
     }
 }

@@ -1,16 +1,35 @@
-//! Reads the file of `--samples`. Each sample keeps its text, so that it reaches the service as it is written.
+//! Reads a text file with samples for a feed. Each sample keeps its text, so that it reaches the service as it is written.
 
 use serde_json::value::RawValue;
+use simulator::scenarios::problem::Problem;
 use std::ops::Range;
+use std::path::Path;
+
+/// Returns the samples in the text of the file at `path`.
+///
+/// # Errors
+/// If there is none, or the text is broken JSON.
+pub(super) fn of_text(text: &str, path: &Path) -> Result<Vec<String>, Problem> {
+    let values = read(text).map_err(|error| {
+        Problem::new(format!("{} is not valid JSON: {error}", path.display()))
+            .help("write a JSON array, or one value on each line")
+    })?;
+    if values.is_empty() {
+        return Err(
+            Problem::new(format!("{} has no sample", path.display())).help("write one value on each line")
+        );
+    }
+    Ok(values)
+}
 
 /// Returns the samples of a file: the elements of a JSON array, JSON values over several lines, or else its lines.
 ///
 /// # Errors
 /// If the file begins like JSON over several lines, but is not valid.
-pub(super) fn read(text: &str) -> Result<Vec<String>, serde_json::Error> {
+fn read(text: &str) -> Result<Vec<String>, serde_json::Error> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     // A placeholder may stand for a number. Digits of the same length make it valid JSON, and move no position.
-    let json = text.replace("{number}", "11111111").replace("{id}", "1111");
+    let json = text.replace("{number}", "11111111").replace("{now}", "11111").replace("{id}", "1111");
     let range_of = |value: &RawValue| -> Range<usize> {
         let start = value.get().as_ptr().addr() - json.as_ptr().addr();
         start..start + value.get().len()

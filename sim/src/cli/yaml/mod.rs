@@ -1,6 +1,8 @@
 //! Reads YAML documents into trees that know their lines, with aliases and merge keys resolved.
 //!
-//! Every scalar stays text, because Kafka parses the values of its settings itself.
+//! Every scalar stays text, because Kafka parses the values of its settings itself. `typed` reads a tree into a type.
+
+mod typed;
 
 use crate::cli::properties::{Place, plain_text};
 use saphyr_parser::{Event, Parser, ScalarStyle};
@@ -19,7 +21,17 @@ const MOST_COPIED: usize = 50_000_000;
 pub(super) struct Yaml {
     /// The line of the value, or of its key.
     pub place: Place,
+    /// The position among the entries of its map, in the file.
+    rank: usize,
     value: Value,
+}
+
+/// What it means if a map has a key twice.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Repeated {
+    /// The last of two plain values counts, as in a file with settings.
+    LastCounts,
+    Refused,
 }
 
 #[derive(Clone, Debug)]
@@ -92,7 +104,7 @@ impl Yaml {
 }
 
 /// Builds a map from its keys and values, which alternate in `children`.
-fn map(children: Vec<Yaml>) -> Result<Value, Problem> {
+fn map(children: Vec<Yaml>, repeated: Repeated) -> Result<Value, Problem> {
     let (mut entries, mut merged) = (BTreeMap::new(), Vec::new());
     let mut children = children.into_iter();
     while let Some((key, value)) = children.next().zip(children.next()) {
@@ -101,9 +113,12 @@ fn map(children: Vec<Yaml>) -> Result<Value, Problem> {
             merged.push(value);
             continue;
         }
-        // The last of two values for a setting counts. Two services with one name are a mistake that loses a broker.
-        let earlier: Option<Yaml> = entries.insert(name, Yaml { place: key.place.clone(), ..value });
-        if let Some(earlier) = earlier.filter(|earlier| earlier.entries().next().is_some()) {
+        let rank = entries.len();
+        let earlier: Option<Yaml> = entries.insert(name, Yaml { place: key.place.clone(), rank, ..value });
+        // Two services with one name are always a mistake, which loses a broker.
+        if let Some(earlier) =
+            earlier.filter(|earlier| repeated == Repeated::Refused || earlier.entries().next().is_some())
+        {
             return Err(key.place.problem(format!("this key is already in line {}", earlier.place.line)));
         }
     }
@@ -121,7 +136,7 @@ struct Open {
 }
 
 /// Parses all documents of a file, except empty ones.
-pub(super) fn parse(source: &Source) -> Result<Vec<Yaml>, Problem> {
+pub(super) fn parse(source: &Source, repeated: Repeated) -> Result<Vec<Yaml>, Problem> {
     let (text, file) = (plain_text(source), Arc::from(source.name.as_str()));
     let line = |line| Place { file: Arc::clone(&file), line };
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
@@ -151,12 +166,19 @@ pub(super) fn parse(source: &Source) -> Result<Vec<Yaml>, Problem> {
             Event::SequenceEnd | Event::MappingEnd => {
                 let Open { place, anchor, children } = open.pop().expect("each end follows a start");
                 let is_map = matches!(event, Event::MappingEnd);
-                (Yaml { place, value: if is_map { map(children)? } else { Value::List(children) } }, anchor)
+                (
+                    Yaml {
+                        place,
+                        rank: 0,
+                        value: if is_map { map(children, repeated)? } else { Value::List(children) },
+                    },
+                    anchor,
+                )
             }
             Event::Scalar(text, style, anchor, _) => {
                 let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
                 let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
-                (Yaml { place: place.clone(), value }, anchor)
+                (Yaml { place: place.clone(), rank: 0, value }, anchor)
             }
             Event::Alias(anchor) => {
                 let original = anchors.get(&anchor);
@@ -188,7 +210,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Vec<Yaml>, String> {
-        parse(&Source::of("y", text)).map_err(|problem| problem.what)
+        parse(&Source::of("y", text), Repeated::LastCounts).map_err(|problem| problem.what)
     }
 
     #[test]

@@ -1,0 +1,16 @@
+//! The ports of the user's system. `relay` passes the bytes between its parts, and `exchanges` tells what it can of
+//! them. Behind a port is a program, or what Trial has `served` itself: a `stub`, or a `registry` of `schemas`.
+
+mod exchanges;
+mod registry;
+mod relay;
+mod schemas;
+mod served;
+mod stub;
+
+pub(crate) use exchanges::{Passing, Stubbed};
+pub(crate) use registry::Registry;
+pub(crate) use relay::Relay;
+pub(crate) use schemas::{LARGEST_SCHEMA, Schema};
+pub(crate) use served::Served;
+pub(crate) use stub::{FixedAnswer, Stub};

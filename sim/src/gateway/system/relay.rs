@@ -1,0 +1,264 @@
+//! Passes the bytes between a caller and a server of the system. The beginning of each request and reply waits until
+//! the owner has decided which fault it gets. In real time the caller is unknown, and nothing waits.
+
+use super::exchanges::{Exchanges, Passing};
+use super::served::{Served, Shared};
+use crate::gateway::Message;
+use crate::gateway::http::HttpConnection;
+use crate::host::{ConnectionId, Host, ProcessId};
+use bytes::Bytes;
+use simulator::base::part_name::PartName;
+use simulator::simulation::system::{Direction, ExchangeFault};
+use std::collections::{BTreeMap, VecDeque};
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+const UNAVAILABLE: &[u8] =
+    b"HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
+
+#[derive(Default)]
+pub(crate) struct Relay {
+    ports: BTreeMap<u16, Port>,
+    /// The links, by the connections of their callers.
+    links: BTreeMap<ConnectionId, Link>,
+    /// The caller's connection for each connection with a server.
+    callers: BTreeMap<ConnectionId, ConnectionId>,
+    pub(in crate::gateway) messages: VecDeque<Message>,
+}
+
+struct Port {
+    name: PartName,
+    address: SocketAddr,
+    /// `None` if a program listens on the port.
+    served: Option<Rc<Shared>>,
+    is_refusing: bool,
+}
+
+struct Link {
+    port: u16,
+    caller: Option<ProcessId>,
+    upstream: Upstream,
+    exchanges: Exchanges,
+    /// What has not been passed on yet, in both directions.
+    queue: VecDeque<(Direction, Piece)>,
+    /// Whether the first piece waits for a decision, or for the end of its delay.
+    is_held: bool,
+    /// Whether the end of one direction has been passed on.
+    is_half_closed: bool,
+}
+
+enum Upstream {
+    Program(ConnectionId, ProcessId),
+    Served(Box<HttpConnection>),
+    /// The server has ended, or a fault has answered in its place. What the caller still sends is dropped.
+    None,
+}
+
+enum Piece {
+    Bytes(Bytes),
+    /// The sender sends no more. With `is_closed`, it receives no more either.
+    End {
+        is_closed: bool,
+    },
+}
+
+impl Relay {
+    pub(in crate::gateway) fn add(&mut self, name: PartName, address: SocketAddr, served: Option<Served>) {
+        let served = served.map(|served| Rc::new(Shared::new(name, served)));
+        let earlier = self.ports.insert(address.port(), Port { name, address, served, is_refusing: false });
+        assert!(earlier.is_none(), "a port is declared once");
+    }
+
+    /// Returns whether a stub or a registry has a port.
+    pub(in crate::gateway) fn serves(&self, port: u16) -> bool {
+        self.ports.get(&port).is_some_and(|port| port.served.is_some())
+    }
+
+    pub(in crate::gateway) fn has(&self, connection: ConnectionId) -> bool {
+        self.links.contains_key(&connection) || self.callers.contains_key(&connection)
+    }
+
+    /// Adds a connection to a stub or a registry.
+    pub(in crate::gateway) fn accept(
+        &mut self,
+        port: u16,
+        id: ConnectionId,
+        caller: Option<ProcessId>,
+        host: &mut dyn Host,
+    ) {
+        let served = self.ports[&port].served.clone().expect("Trial serves the port");
+        let http = HttpConnection::new(host.clock(), move |request| Rc::clone(&served).answer(request));
+        self.open(id, port, caller, Upstream::Served(Box::new(http)), host);
+    }
+
+    /// Adds a connection between two programs.
+    pub(in crate::gateway) fn join(
+        &mut self,
+        port: u16,
+        (id, caller): (ConnectionId, ProcessId),
+        (server, callee): (ConnectionId, ProcessId),
+        host: &mut dyn Host,
+    ) {
+        self.callers.insert(server, id);
+        self.open(id, port, Some(caller), Upstream::Program(server, callee), host);
+    }
+
+    fn open(
+        &mut self,
+        id: ConnectionId,
+        port: u16,
+        caller: Option<ProcessId>,
+        upstream: Upstream,
+        host: &mut dyn Host,
+    ) {
+        let link = Link {
+            port,
+            caller,
+            upstream,
+            exchanges: Exchanges::default(),
+            queue: VecDeque::new(),
+            is_held: false,
+            is_half_closed: false,
+        };
+        self.links.insert(id, link);
+        // The host may have accepted the connection just before the outage began.
+        if self.ports[&port].is_refusing {
+            self.close(id, host);
+        }
+    }
+
+    pub(in crate::gateway) fn receive(
+        &mut self,
+        connection: ConnectionId,
+        bytes: Bytes,
+        host: &mut dyn Host,
+    ) {
+        self.add_piece(connection, Piece::Bytes(bytes), host);
+    }
+
+    pub(in crate::gateway) fn end_input(&mut self, connection: ConnectionId, host: &mut dyn Host) {
+        self.add_piece(connection, Piece::End { is_closed: host.is_closed(connection) }, host);
+    }
+
+    fn add_piece(&mut self, from: ConnectionId, piece: Piece, host: &mut dyn Host) {
+        let (id, direction) = match self.callers.get(&from) {
+            Some(caller) => (*caller, Direction::Reply),
+            None => (from, Direction::Request),
+        };
+        self.links.get_mut(&id).expect("the connection has a link").queue.push_back((direction, piece));
+        self.proceed(id, host);
+    }
+
+    /// Ends the wait of the bytes of a [`Passing`]. Those that are delayed need another call without a fault.
+    pub fn decide(&mut self, id: ConnectionId, fault: Option<ExchangeFault>, host: &mut dyn Host) {
+        // An outage may have closed the connection meanwhile.
+        let Some(link) = self.links.get_mut(&id) else { return };
+        assert!(link.is_held, "only bytes that wait get a decision");
+        match fault {
+            Some(ExchangeFault::Delay(..)) => return,
+            Some(ExchangeFault::Lose(_)) => return self.close(id, host),
+            Some(ExchangeFault::Answer503) => {
+                link.is_held = false;
+                link.queue.retain(|(direction, _)| *direction == Direction::Request);
+                host.send(id, vec![Bytes::from_static(UNAVAILABLE)]);
+                self.close_upstream(id, host);
+            }
+            None => {
+                link.is_held = false;
+                self.pass_first(id, host);
+            }
+        }
+        self.proceed(id, host);
+    }
+
+    /// Sets whether the port of a server refuses the connections that the relay has. It closes the open ones.
+    pub fn set_refusing(&mut self, server: PartName, is_refusing: bool, host: &mut dyn Host) {
+        let (number, port) =
+            self.ports.iter_mut().find(|(_, port)| port.name == server).expect("the server has a port");
+        let number = *number;
+        port.is_refusing = is_refusing;
+        match port.served {
+            Some(_) => host.set_accepting(port.address, !is_refusing),
+            None => host.set_relaying(number, !is_refusing),
+        }
+        let open =
+            self.links.iter().filter(|(_, link)| is_refusing && link.port == number).map(|(id, _)| *id);
+        for id in open.collect::<Vec<_>>() {
+            self.close(id, host);
+        }
+    }
+
+    /// Passes on the pieces of a link until one must wait.
+    fn proceed(&mut self, id: ConnectionId, host: &mut dyn Host) {
+        while let Some(link) = self.links.get_mut(&id).filter(|link| !link.is_held)
+            && let Some((direction, piece)) = link.queue.front()
+        {
+            let is_dropped = *direction == Direction::Request && matches!(link.upstream, Upstream::None);
+            if let (Piece::Bytes(bytes), Some(caller), false) = (piece, link.caller, is_dropped)
+                && let Some(seen) = link.exchanges.examine(*direction, bytes)
+            {
+                link.is_held = true;
+                let callee =
+                    if let Upstream::Program(_, callee) = link.upstream { Some(callee) } else { None };
+                let server = self.ports[&link.port].name;
+                self.messages.push_back(Message::Passing(Passing {
+                    connection: id,
+                    server,
+                    caller,
+                    callee,
+                    seen,
+                }));
+            } else {
+                self.pass_first(id, host);
+            }
+        }
+    }
+
+    fn pass_first(&mut self, id: ConnectionId, host: &mut dyn Host) {
+        let link = self.links.get_mut(&id).expect("the link is open");
+        let (direction, piece) = link.queue.pop_front().expect("a piece waits");
+        if let Piece::End { is_closed } = piece
+            && (std::mem::replace(&mut link.is_half_closed, true) || is_closed)
+        {
+            return self.close(id, host);
+        }
+        match (direction, piece, &mut link.upstream) {
+            (Direction::Reply, Piece::Bytes(bytes), _) => host.send(id, vec![bytes]),
+            (Direction::Reply, Piece::End { .. }, _) => host.end_output(id),
+            (Direction::Request, Piece::Bytes(bytes), Upstream::Program(server, _)) => {
+                host.send(*server, vec![bytes])
+            }
+            (Direction::Request, Piece::End { .. }, Upstream::Program(server, _)) => host.end_output(*server),
+            (Direction::Request, piece, Upstream::Served(http)) => {
+                match piece {
+                    Piece::Bytes(bytes) => http.receive(&bytes),
+                    Piece::End { .. } => http.end_input(),
+                }
+                for output in http.serve_until_idle() {
+                    link.queue.push_back((
+                        Direction::Reply,
+                        output.map_or(Piece::End { is_closed: true }, Piece::Bytes),
+                    ));
+                }
+                let served = self.ports[&link.port].served.as_ref().expect("Trial serves the port");
+                self.messages.extend(served.take_messages());
+            }
+            (Direction::Request, Piece::Bytes(_), Upstream::None) => {}
+            (Direction::Request, Piece::End { .. }, Upstream::None) => self.close(id, host),
+        }
+    }
+
+    fn close_upstream(&mut self, id: ConnectionId, host: &mut dyn Host) {
+        let link = self.links.get_mut(&id).expect("the link is open");
+        if let Upstream::Program(server, _) = std::mem::replace(&mut link.upstream, Upstream::None) {
+            self.callers.remove(&server);
+            host.close_when_sent(server);
+        }
+    }
+
+    fn close(&mut self, id: ConnectionId, host: &mut dyn Host) {
+        self.close_upstream(id, host);
+        self.links.remove(&id);
+        host.close_when_sent(id);
+    }
+}

@@ -1,0 +1,186 @@
+//! An HTTP server with fixed answers. The requests that it takes as effects are a store.
+
+use super::served::response;
+use bytes::Bytes;
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
+use hyper::{Method, Request, Response, StatusCode};
+use simulator::base::markers::markers_in;
+use simulator::observers::trace::layout::abbreviated;
+use std::collections::BTreeSet;
+use std::str::FromStr;
+
+/// The most characters of a path in a warning.
+const LONGEST_PATH: usize = 80;
+
+/// The requests that get one answer, written as in `POST /orders/{id}/lines`.
+#[derive(Clone, Debug)]
+pub(crate) struct Route {
+    /// `None` is any method.
+    method: Option<Method>,
+    segments: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct FixedAnswer {
+    pub status: StatusCode,
+    pub headers: HeaderMap,
+    /// `{id}` stands for the first id in the request.
+    pub body: String,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Stub {
+    /// The first route that matches gives the answer.
+    answers: Vec<(Route, FixedAnswer)>,
+    /// The method, the path and the `Idempotency-Key` of each effect so far that had one.
+    keys: BTreeSet<(String, String, Vec<u8>)>,
+}
+
+fn segments_of(path: &str) -> impl Iterator<Item = &str> {
+    path.split('/').filter(|segment| !segment.is_empty())
+}
+
+impl FromStr for Route {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Route, String> {
+        let wrong = || {
+            format!(
+                "`{text}` is not a route: expected a method and a path without a query, as in POST /charges"
+            )
+        };
+        let (method, path) = match text.split_whitespace().collect::<Vec<_>>()[..] {
+            [path] | ["*", path] => (None, path),
+            [method, path] => (Some(method.to_ascii_uppercase().parse().map_err(|_| wrong())?), path),
+            _ => return Err(wrong()),
+        };
+        if !path.starts_with(['/', '*']) || path.contains('?') {
+            return Err(wrong());
+        }
+        Ok(Route { method, segments: segments_of(path).map(str::to_owned).collect() })
+    }
+}
+
+impl Route {
+    /// A `*` or a name in braces matches any one segment, and a `*` at the end matches all that are left.
+    fn matches(&self, method: &Method, path: &str) -> bool {
+        let given: Vec<&str> = segments_of(path).collect();
+        let (own, has_rest) = match self.segments.split_last() {
+            Some((last, earlier)) if last == "*" => (earlier, true),
+            _ => (&self.segments[..], false),
+        };
+        let is_same = |(own, given): (&String, &&str)| own == given || own == "*" || own.starts_with('{');
+        self.method.as_ref().is_none_or(|own| own == method)
+            && (given.len() == own.len() || has_rest && given.len() > own.len())
+            && own.iter().zip(&given).all(is_same)
+    }
+}
+
+impl FixedAnswer {
+    pub fn ok(body: String) -> FixedAnswer {
+        FixedAnswer { status: StatusCode::OK, headers: HeaderMap::new(), body }
+    }
+
+    fn response(&self, id: &str) -> Response<Bytes> {
+        let body = self.body.replace("{id}", id);
+        let is_json = serde_json::from_str::<serde::de::IgnoredAny>(&body).is_ok();
+        let mut response = response(self.status, body);
+        let kind = if is_json { "application/json" } else { "text/plain; charset=utf-8" };
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+        response.headers_mut().extend(self.headers.clone());
+        response
+    }
+}
+
+impl Stub {
+    /// Without `answers`, every request gets an empty JSON object.
+    pub fn new(mut answers: Vec<(Route, FixedAnswer)>) -> Stub {
+        if answers.is_empty() {
+            answers.push((
+                Route { method: None, segments: vec!["*".to_owned()] },
+                FixedAnswer::ok("{}".to_owned()),
+            ));
+        }
+        Stub { answers, keys: BTreeSet::new() }
+    }
+
+    /// Returns the response, and the ids of the request if it is an effect.
+    pub(super) fn answer(
+        &mut self,
+        request: &Request<Bytes>,
+        warn: &mut dyn FnMut(String),
+    ) -> (Response<Bytes>, Option<Vec<Box<str>>>) {
+        let method = request.method();
+        let path = request.uri().path();
+        let target = request.uri().to_string();
+        let headers = request.headers().values().map(HeaderValue::as_bytes);
+        let ids = markers_in(&headers.chain([target.as_bytes(), request.body()]).collect::<Vec<_>>());
+        let id = ids.first().map_or("", |id| id);
+        let Some((_, answer)) = self.answers.iter().find(|(route, _)| route.matches(method, path)) else {
+            let general = if id.is_empty() { path.to_owned() } else { path.replace(id, "{id}") };
+            warn(format!(
+                "has no answer for {method} {}, and has sent 404",
+                abbreviated(&general, LONGEST_PATH)
+            ));
+            return (response(StatusCode::NOT_FOUND, ""), None);
+        };
+        // A service may look an id up before it writes, which is no second effect.
+        let only_reads =
+            self.answers.iter().all(|(route, _)| route.method.as_ref().is_some_and(Method::is_safe));
+        let mut is_effect = answer.status.is_success() && (only_reads || !method.is_safe());
+        if let (true, Some(key)) = (is_effect, request.headers().get("idempotency-key")) {
+            is_effect = self.keys.insert((method.to_string(), path.to_owned(), key.as_bytes().to_vec()));
+        }
+        (answer.response(id), is_effect.then_some(ids))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use simulator::base::markers::{UUID_LENGTH, marker};
+
+    #[test]
+    fn a_route_matches_its_method_and_segments() {
+        let cases = [
+            ("POST /charges", "/charges/", true),
+            ("post /charges", "/charges/1", false),
+            ("GET /charges", "/charges", false),
+            ("/orders/{id}/lines", "/orders/7/lines", true),
+            ("POST /orders/*/lines", "/orders/7", false),
+            ("POST /v1/*", "/v1/a/b", true),
+            ("*", "/", true),
+        ];
+        for (route, path, matches) in cases {
+            assert_eq!(
+                route.parse::<Route>().unwrap().matches(&Method::POST, path),
+                matches,
+                "{route} {path}"
+            );
+        }
+        assert!(["charges", "GET /a?b", "GET /a b", ""].iter().all(|text| text.parse::<Route>().is_err()));
+    }
+
+    #[test]
+    fn only_a_new_successful_write_is_an_effect() {
+        let id = marker(0, 1, UUID_LENGTH);
+        let refused = FixedAnswer { status: StatusCode::CONFLICT, ..FixedAnswer::ok(String::new()) };
+        let found = FixedAnswer::ok("\"{id}\"".to_owned());
+        let mut stub = Stub::new(vec![("/a/*".parse().unwrap(), found), ("/b/*".parse().unwrap(), refused)]);
+        let mut warnings = Vec::new();
+        let mut send = |method: &str, path: &str, key: Option<&str>| {
+            let request = Request::builder().method(method).uri(format!("/{path}/{id}"));
+            let request =
+                key.into_iter().fold(request, |request, key| request.header("Idempotency-Key", key));
+            let (response, effect) =
+                stub.answer(&request.body(Bytes::new()).unwrap(), &mut |one| warnings.push(one));
+            assert!(!response.status().is_success() || *response.body() == format!("\"{id}\""));
+            (response.status().as_u16(), effect == Some(vec![id.as_str().into()]))
+        };
+        assert_eq!([send("POST", "a", None), send("POST", "a", None)], [(200, true); 2]);
+        assert_eq!([send("POST", "a", Some("k")), send("POST", "a", Some("k"))], [(200, true), (200, false)]);
+        assert_eq!([send("GET", "a", None), send("POST", "b", None)], [(200, false), (409, false)]);
+        assert_eq!(send("POST", "c", None), (404, false));
+        assert_eq!(warnings, ["has no answer for POST /c/{id}, and has sent 404"]);
+    }
+}

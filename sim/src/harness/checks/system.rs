@@ -1,0 +1,103 @@
+//! What only the verdict about a system has: the result of its `check`, and how many ids its feeds got accepted.
+
+use super::excuse::Damage;
+use super::failure::{Kind, ServiceFailure};
+use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
+use crate::harness::plan::ServicePlan;
+use serde::Serialize;
+use simulator::scenarios::verbs::expectation::Dataset;
+use std::collections::BTreeSet;
+
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct SystemVerdict {
+    /// `None` if the system has no `check`.
+    check: Option<Check>,
+    feeds: Vec<FeedTotals>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct FeedTotals {
+    name: &'static str,
+    /// The number of ids for which a command was run, or which are in the topic.
+    sent: usize,
+    accepted: usize,
+    #[serde(skip)]
+    is_command: bool,
+}
+
+fn ids_of(feed: Dataset, logs: &Logs, counts: fn(&Entry) -> bool) -> BTreeSet<&str> {
+    entries_of(feed, logs).filter(|entry| counts(entry)).filter_map(|entry| entry.id.as_deref()).collect()
+}
+
+/// Returns the ids of all feeds that are committed in their topic, or whose command has succeeded.
+pub(crate) fn accepted<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
+    plan.feeds().into_iter().flat_map(|feed| ids_of(feed, logs, Entry::is_committed)).collect()
+}
+
+impl SystemVerdict {
+    pub fn of(history: &ServiceHistory, damage: &Damage<'_>) -> SystemVerdict {
+        let logs = &history.observed.logs;
+        let mut feeds = Vec::new();
+        for feed in history.plan.feeds() {
+            feeds.push(FeedTotals {
+                name: feed.name(),
+                sent: ids_of(feed, logs, |_| true).len(),
+                accepted: ids_of(feed, logs, Entry::is_committed).len(),
+                is_command: feed.topic().is_none(),
+            });
+        }
+        let not_judged = |reason: &str| Check::NotJudged(reason.to_owned());
+        let has_finished = matches!(history.ending, Some(Ending::Done | Ending::OutOfTime { .. }));
+        let check = match history.observed.system.check.as_ref().filter(|_| has_finished) {
+            None => not_judged("the services have not finished their input"),
+            Some(Ok(())) if !feeds.is_empty() && feeds.iter().all(|feed| feed.accepted == 0) => {
+                not_judged("no feed has had an id accepted")
+            }
+            Some(Ok(())) => Check::Passed,
+            Some(Err(_)) if !damage.is_empty() => not_judged("it fails, but Kafka has broken a guarantee"),
+            Some(Err(_)) => Check::Failed,
+        };
+        SystemVerdict { check: Some(check).filter(|_| history.plan.has_check()), feeds }
+    }
+
+    pub fn failure(&self, history: &ServiceHistory) -> Option<ServiceFailure> {
+        let failure = history.observed.system.check.as_ref()?.as_ref().err()?;
+        (self.check == Some(Check::Failed)).then(|| ServiceFailure::of_command(Kind::CheckFailed, failure))
+    }
+
+    /// Quotes the feeds whose command has never succeeded, unless they are only expected to arrive nowhere.
+    pub fn notes(&self, history: &ServiceHistory) -> Vec<String> {
+        let mut notes = Vec::new();
+        for (name, failure) in &history.observed.system.refusals {
+            let has_accepted = self.feeds.iter().any(|feed| feed.name == name.text() && feed.accepted > 0);
+            if !has_accepted && !history.plan.must_never_arrive(Dataset::Calls(*name)) {
+                notes.push(format!("no id was accepted from {name}; for the last, {}", failure.message));
+                notes.extend(failure.output.iter().map(|line| format!("| {line}")));
+            }
+        }
+        notes
+    }
+
+    pub fn withdraw(&mut self, reason: &str) {
+        if let Some(check) = &mut self.check {
+            *check = Check::NotJudged(reason.to_owned());
+        }
+    }
+
+    pub fn why_not_checked(&self) -> Option<&str> {
+        self.check.as_ref()?.why_not_judged()
+    }
+
+    /// Returns the clauses for the summary of a run.
+    pub fn clauses(&self) -> Vec<String> {
+        let mut clauses = Vec::from_iter(self.check.as_ref().map(|check| match check {
+            Check::Passed => "the check passed".to_owned(),
+            Check::Failed => "the check FAILED".to_owned(),
+            Check::NotJudged(reason) => format!("the check not judged: {reason}"),
+        }));
+        for FeedTotals { name, sent, accepted, .. } in self.feeds.iter().filter(|feed| feed.is_command) {
+            clauses.push(format!("{accepted} of {sent} accepted from {name}"));
+        }
+        clauses
+    }
+}

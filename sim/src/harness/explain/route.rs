@@ -1,0 +1,245 @@
+//! Follows one id through a system: the exchanges with servers that carried it, and the faults near them.
+//!
+//! Trial knows neither the protocols of the servers nor which service owes which output, so it names no mistake here.
+
+use super::account::{AFTERMATH, IN_FLIGHT};
+use super::wording::{Event, is_forced_expiry};
+use crate::harness::checks::finding::{Breach, Finding};
+use crate::harness::history::system::ServerExchange;
+use crate::harness::history::traffic::{About, Traffic};
+use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
+use kafka::time::Time;
+use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::simulation::incidents::{Incident, What};
+use simulator::simulation::instances::InstanceId;
+use simulator::simulation::system::{Caller, Hit};
+
+/// The most requests of one kind that are shown from the beginning, and from the end.
+const AT_EACH_END: usize = 4;
+
+/// The most incidents that are shown.
+const MOST_INCIDENTS: usize = 6;
+
+/// What is known of one id.
+pub(super) struct Route<'a> {
+    id: &'a str,
+    finding: &'a Finding,
+    service: &'a ServiceHistory,
+    cluster: &'a ClusterHistory,
+    exchanges: Vec<&'a ServerExchange>,
+}
+
+/// A moment at which an instance has handled the id.
+pub(super) type Touch = (Time, InstanceId);
+
+/// Leaves out the middle of a long list.
+fn ends<T>(mut all: Vec<T>) -> Vec<T> {
+    if all.len() > 2 * AT_EACH_END {
+        all.drain(AT_EACH_END..all.len() - AT_EACH_END);
+    }
+    all
+}
+
+fn has(ids: &[Box<str>], id: &str) -> bool {
+    ids.iter().any(|own| **own == *id)
+}
+
+impl<'a> Route<'a> {
+    pub fn of(finding: &'a Finding, service: &'a ServiceHistory, cluster: &'a ClusterHistory) -> Route<'a> {
+        let id = &*finding.id;
+        let concerns = |one: &&ServerExchange| {
+            let has_no_id = one.sent.is_empty() && one.received.is_empty();
+            has(&one.sent, id) || has(&one.received, id) || has_no_id && has(&one.follows, id)
+        };
+        let mut exchanges: Vec<&ServerExchange> =
+            service.observed.system.exchanges.iter().filter(concerns).collect();
+        exchanges.sort_by_key(|one| one.at);
+        Route { id, finding, service, cluster, exchanges }
+    }
+
+    /// Returns whether the id has gone from a topic to topics within one service, so that Kafka's requests tell all.
+    pub fn stays_in_kafka(&self) -> bool {
+        let has_one_service =
+            self.service.plan.system.as_ref().is_some_and(|system| system.services.len() == 1);
+        has_one_service
+            && self.exchanges.is_empty()
+            && self.finding.outputs.iter().all(|output| output.topic().is_some())
+    }
+
+    /// Returns the events of an id that does not stay in Kafka.
+    pub fn events(&self, traffic: &Traffic) -> Vec<Event> {
+        let fetches = traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)));
+        let mut requests = [ends(fetches), ends(traffic.writes(self.id))].concat();
+        requests.extend(traffic.passing_commit());
+        requests.extend(requests.clone().into_iter().filter_map(|request| traffic.end_after(request)));
+        requests.sort_unstable();
+        requests.dedup();
+        let mut events: Vec<Event> =
+            requests.iter().map(|index| Event::of_exchange(*index, traffic, self.cluster)).collect();
+        let requests = requests.into_iter().map(|index| &traffic.exchanges[index]);
+        let mut touches: Vec<Touch> = requests.filter_map(|one| Some((one.at, one.instance?))).collect();
+        for exchange in self.shown_exchanges() {
+            events.push(Event { at: exchange.at, actor: None, text: self.in_words(exchange) });
+            let caller = if let Caller::Instance(caller) = exchange.caller { Some(caller) } else { None };
+            touches.extend(caller.into_iter().chain(exchange.callee).map(|instance| (exchange.at, instance)));
+        }
+        events.extend(self.end_of_call());
+        let incidents = self
+            .incidents_of_instances(&touches, traffic)
+            .into_iter()
+            .chain(self.faults_of_servers(&touches));
+        for incident in incidents {
+            let event = Event::of_incident(incident, self.cluster);
+            if events.iter().all(|listed| (listed.at, &listed.text) != (event.at, &event.text)) {
+                events.push(event);
+            }
+        }
+        events
+    }
+
+    /// Says what did not happen.
+    pub fn remark(&self, traffic: &Traffic) -> Option<String> {
+        let Breach::Missing { .. } = self.finding.breach else { return None };
+        let outputs: Vec<_> = self.finding.outputs.iter().filter_map(|output| output.topic()).collect();
+        let mut written =
+            traffic.writes(self.id).into_iter().map(|write| traffic.produced(write).partition.topic);
+        if outputs.len() == self.finding.outputs.len() && !written.any(|topic| outputs.contains(&topic)) {
+            let names: Vec<&str> = outputs.iter().map(|topic| topic.name()).collect();
+            return Some(format!("no Produce request for {} had it", names.join(" or ")));
+        }
+        // Without any such exchange, the ids are encrypted or encoded, or the run is in real time.
+        let is_of_instance =
+            |one: &ServerExchange| matches!(one.caller, Caller::Instance(_)) && !one.sent.is_empty();
+        let sees_ids = self.service.observed.system.exchanges.iter().any(is_of_instance);
+        let was_sent = self.exchanges.iter().any(|one| is_of_instance(one) && has(&one.sent, self.id));
+        (outputs.is_empty() && sees_ids && !was_sent)
+            .then(|| "no request of a service to a server had it".to_owned())
+    }
+
+    /// Returns the exchanges without those that only repeat the previous one, as the statements of a transaction do.
+    fn shown_exchanges(&self) -> Vec<&'a ServerExchange> {
+        let mut shown: Vec<&ServerExchange> = self.exchanges.clone();
+        let kind = |one: &ServerExchange| {
+            (one.caller, one.server, has(&one.sent, self.id), one.subject.clone(), one.has_reply)
+        };
+        shown.dedup_by(|later, earlier| {
+            later.hit.is_none()
+                && earlier.hit.is_none()
+                && kind(later) == kind(earlier)
+                && later.at < earlier.at + IN_FLIGHT
+        });
+        ends(shown)
+    }
+
+    fn in_words(&self, exchange: &ServerExchange) -> String {
+        let ServerExchange { caller, server, callee, subject, .. } = exchange;
+        let mut server = callee.map_or(server.to_string(), |callee| callee.to_string());
+        if let Some(subject) = subject {
+            server += &format!(" ({subject})");
+        }
+        let is_sent = has(&exchange.sent, self.id);
+        let is_received = has(&exchange.received, self.id);
+        let outcome = match exchange.hit {
+            Some(Hit::Exchange(fault)) => fault.to_string(),
+            _ if !is_sent && is_received => return format!("{caller} gets it from {server}"),
+            _ if exchange.has_reply => format!("and gets {}", exchange.status.as_deref().unwrap_or("a reply")),
+            _ => "and gets no reply".to_owned(),
+        };
+        match (is_sent, is_received) {
+            (true, _) => format!("{caller} sends it to {server}, {outcome}"),
+            (false, true) => format!("{caller} would get it from {server}, {outcome}"),
+            (false, false) => format!("{caller} then sends another request to {server}, {outcome}"),
+        }
+    }
+
+    /// Returns how the command of a feed has ended for the id.
+    fn end_of_call(&self) -> Option<Event> {
+        let feeds = self.service.plan.feeds().into_iter().filter(|feed| matches!(feed, Dataset::Calls(_)));
+        let mut calls = feeds.flat_map(|feed| entries_of(feed, &self.service.observed.logs));
+        let call = calls.find(|call| call.id.as_deref() == Some(self.id))?;
+        let result = match call.state {
+            State::Committed => "succeeds, so it is accepted",
+            State::Unconfirmed => "fails, so it need not arrive",
+            _ => return None,
+        };
+        Some(Event {
+            at: call.at,
+            actor: None,
+            text: format!("the command of {} {result}", call.position.dataset()),
+        })
+    }
+
+    /// Returns what has happened to each instance from its first touch on, up to the end of a process that may have cut
+    /// its work short.
+    fn incidents_of_instances(&self, touches: &[Touch], traffic: &Traffic) -> Vec<&'a Incident> {
+        let Some(last) = touches.iter().map(|(at, _)| *at).max() else { return Vec::new() };
+        let follows_touch = |incident: &&Incident| {
+            let is_listed =
+                !matches!(incident.what, What::Started | What::Disturbed { .. } | What::Refused { .. });
+            is_listed
+                && touches
+                    .iter()
+                    .any(|(at, instance)| *at <= incident.at && incident.instance == Some(*instance))
+        };
+        let own: Vec<&Incident> = self.cluster.incidents.iter().filter(follows_touch).collect();
+        let (during, after) = own.split_at(own.partition_point(|incident| incident.at <= last));
+        let mut listed: Vec<&Incident> = during.iter().copied().take(MOST_INCIDENTS).collect();
+        let writes = traffic.writes(self.id);
+        let errors: Vec<_> =
+            writes.iter().filter_map(|write| traffic.exchanges[*write].result?.err()).collect();
+        let is_its_error = |one: &&Incident| {
+            matches!(one.what, What::Refused { error, .. } if errors.contains(&error))
+                && one.at <= last + IN_FLIGHT
+        };
+        listed.extend(self.cluster.incidents.iter().rfind(is_its_error));
+        // After a fault that explains enough, a much later kill would only mislead.
+        let is_explained =
+            !listed.is_empty() || self.exchanges.iter().any(|one| matches!(one.hit, Some(Hit::Exchange(_))));
+        let until = last + if is_explained { IN_FLIGHT } else { AFTERMATH };
+        if matches!(self.finding.breach, Breach::Missing { .. })
+            && let Some(end) = after.iter().find(|one| one.what.is_ending() && one.at <= until)
+        {
+            listed.push(end);
+            listed.extend(after.iter().filter(|one| one.at == end.at && is_forced_expiry(one)));
+        }
+        listed
+    }
+
+    /// Returns the outages in the time of the touches, and the faults of exchanges without an id between them, such as
+    /// those with a registry.
+    pub fn faults_of_servers(&self, touches: &[Touch]) -> Vec<&'a Incident> {
+        let times = touches.iter().map(|(at, _)| *at);
+        let Some((first, last)) = times.clone().min().zip(times.max()) else { return Vec::new() };
+        let is_toucher =
+            |incident: &Incident| touches.iter().any(|(_, instance)| incident.instance == Some(*instance));
+        let never_has_ids = |server| {
+            let mut exchanges = self.service.observed.system.exchanges.iter();
+            !exchanges.any(|one| one.server == server && !(one.sent.is_empty() && one.received.is_empty()))
+        };
+        let mut listed = Vec::new();
+        for incident in &self.cluster.incidents {
+            match incident.what {
+                What::Unavailable { span, .. }
+                    if incident.at <= last + IN_FLIGHT && incident.at + span >= first =>
+                {
+                    listed.push(incident);
+                    // A new process has nothing in its caches.
+                    let is_restart = |one: &&Incident| {
+                        one.what.is_ending() && is_toucher(one) && (incident.at..first).contains(&one.at)
+                    };
+                    listed.extend(self.cluster.incidents.iter().rfind(is_restart));
+                }
+                What::Disturbed { server, .. }
+                    if is_toucher(incident)
+                        && (first..=last).contains(&incident.at)
+                        && never_has_ids(server) =>
+                {
+                    listed.push(incident);
+                }
+                _ => {}
+            }
+        }
+        listed.truncate(MOST_INCIDENTS);
+        listed
+    }
+}

@@ -1,0 +1,88 @@
+//! The commands of a run. They come only from the command line or from `--system`, and never from a scenario.
+
+use crate::gateway::system::Served;
+use simulator::base::part_name::PartName;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+#[derive(Clone, Default, Debug)]
+pub(crate) struct System {
+    /// The working directory of all commands, unless it is Trial's own.
+    pub directory: Option<PathBuf>,
+    /// What runs beside the services, in the order in which it starts.
+    pub with: Vec<(PartName, Companion)>,
+    pub services: Vec<Service>,
+    /// The feeds that have a command.
+    pub feeds: BTreeMap<PartName, Script>,
+    pub stores: Vec<(PartName, Script)>,
+    pub check: Option<Script>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Script {
+    /// A program and its arguments.
+    Words(Vec<OsString>),
+    /// A text for `sh`, with further variables for its environment.
+    Shell { text: String, environment: Vec<(String, String)> },
+}
+
+/// A command that keeps running.
+#[derive(Clone, Debug)]
+pub(crate) struct Daemon {
+    pub script: Script,
+    pub port: Option<u16>,
+    /// A command that succeeds as soon as the daemon can be used.
+    pub ready: Option<Script>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Service {
+    /// `None` for the command of a run without a system file.
+    pub name: Option<PartName>,
+    pub daemon: Daemon,
+}
+
+/// An entry of `with`.
+#[derive(Clone, Debug)]
+pub(crate) enum Companion {
+    Server(Daemon),
+    /// A command that runs to its end. With `is_once`, what it leaves in the run's directory serves all seeds.
+    SetUp {
+        script: Script,
+        is_once: bool,
+    },
+    Served {
+        port: u16,
+        served: Served,
+    },
+}
+
+impl System {
+    /// Returns the system that consists of one command.
+    pub fn of_command(words: &[OsString]) -> System {
+        let daemon = Daemon { script: Script::Words(words.to_vec()), port: None, ready: None };
+        System { services: vec![Service { name: None, daemon }], ..System::default() }
+    }
+
+    /// Returns the number of entries of `with` up to the last one that runs once for all seeds.
+    pub fn entries_until_once(&self) -> usize {
+        let is_once = |(_, entry): &(_, Companion)| matches!(entry, Companion::SetUp { is_once: true, .. });
+        self.with.iter().rposition(is_once).map_or(0, |last| last + 1)
+    }
+
+    /// Returns each port with the name of the entry or service that has it.
+    pub fn ports(&self) -> Vec<(PartName, u16)> {
+        let mut ports = Vec::new();
+        for (name, entry) in &self.with {
+            match entry {
+                Companion::Server(Daemon { port: Some(port), .. }) | Companion::Served { port, .. } => {
+                    ports.push((*name, *port))
+                }
+                Companion::Server(_) | Companion::SetUp { .. } => {}
+            }
+        }
+        ports.extend(self.services.iter().filter_map(|service| service.name.zip(service.daemon.port)));
+        ports
+    }
+}

@@ -1,0 +1,151 @@
+//! Turns a script into a command: replaces its placeholders, and gives it the environment with which it connects.
+
+use crate::gateway::Addresses;
+use crate::gateway::security::Security;
+use crate::harness::plan::system::Script;
+use std::ffi::{OsStr, OsString};
+use std::process::Command;
+
+/// A placeholder such as `{dir}`, with what it stands for.
+pub(super) type Value = (&'static str, String);
+
+/// Returns the command `words`, with all that it needs to connect in its environment.
+pub(crate) fn command_for(words: &[OsString], addresses: &Addresses, security: &Security) -> Command {
+    let (program, arguments) = words.split_first().expect("a command has a program");
+    let mut command = Command::new(program);
+    command.args(arguments).env("TRIAL_CONTROL", &addresses.control);
+    for name in ["BOOTSTRAP_SERVERS", "KAFKA_BOOTSTRAP_SERVERS"] {
+        command.env(name, addresses.bootstrap());
+    }
+    if let Some(token) = &addresses.token {
+        command.env("TRIAL_TOKEN", token);
+    }
+    if let Some(url) = &addresses.registry {
+        command.env("SCHEMA_REGISTRY_URL", url);
+    }
+    command.envs(security.environment.iter().cloned());
+    command
+}
+
+/// The quotes within which a place in a shell's text is.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Quotes {
+    None,
+    Single,
+    Double,
+}
+
+/// Returns the quotes that are open at the end of a shell's text.
+fn open_quotes(text: &str) -> Quotes {
+    // Each `$(` begins anew, also within double quotes.
+    let mut outer = Vec::new();
+    let mut quotes = Quotes::None;
+    let mut letters = text.chars().peekable();
+    while let Some(letter) = letters.next() {
+        quotes = match (quotes, letter) {
+            (Quotes::Single, '\'') | (Quotes::Double, '"') => Quotes::None,
+            (Quotes::Single, _) => quotes,
+            (Quotes::None, '\'') => Quotes::Single,
+            (Quotes::None, '"') => Quotes::Double,
+            (_, '\\') => {
+                letters.next();
+                quotes
+            }
+            (Quotes::None, '(') => {
+                outer.push(quotes);
+                Quotes::None
+            }
+            (Quotes::Double, '$') if letters.next_if_eq(&'(').is_some() => {
+                outer.push(quotes);
+                Quotes::None
+            }
+            (Quotes::None, ')') => outer.pop().unwrap_or(Quotes::None),
+            _ => quotes,
+        };
+    }
+    quotes
+}
+
+/// Returns the name of the variable that has the value of a placeholder, as `TRIAL_DIR` for `{dir}`.
+fn variable_of(placeholder: &str) -> String {
+    format!("TRIAL_{}", placeholder.trim_matches(['{', '}']).replace('-', "_").to_ascii_uppercase())
+}
+
+/// Replaces the placeholders in a text, unless they are part of a shell's variable, as in `${dir}`. `insert` gets the
+/// result so far and a placeholder, and returns what stands for that.
+fn replaced(text: &str, values: &[Value], insert: impl Fn(&str, &Value) -> String) -> String {
+    let mut result = String::new();
+    let mut rest = text;
+    while let Some(letter) = rest.chars().next() {
+        match values.iter().find(|(placeholder, _)| rest.starts_with(placeholder) && !result.ends_with('$')) {
+            Some(value) => {
+                result += &insert(&result, value);
+                rest = &rest[value.0.len()..];
+            }
+            None => {
+                result.push(letter);
+                rest = &rest[letter.len_utf8()..];
+            }
+        }
+    }
+    result
+}
+
+fn in_word(word: &OsStr, values: &[Value]) -> OsString {
+    word.to_str().map_or(word.to_owned(), |text| replaced(text, values, |_, (_, value)| value.clone()).into())
+}
+
+/// A value with a character that a shell knows is left to its variable, so the shell never reads it as a command.
+fn in_shell_text(text: &str, values: &[Value]) -> String {
+    replaced(text, values, |before, (placeholder, value)| {
+        if value.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-:,".contains(letter)) {
+            return value.clone();
+        }
+        let variable = variable_of(placeholder);
+        match open_quotes(before) {
+            Quotes::None => format!("\"${{{variable}}}\""),
+            Quotes::Double => format!("${{{variable}}}"),
+            Quotes::Single => format!("'\"${{{variable}}}\"'"),
+        }
+    })
+}
+
+/// Returns the command of a script. Each of the `values` is also in a variable.
+pub(super) fn command_of(
+    script: &Script,
+    values: &[Value],
+    addresses: &Addresses,
+    security: &Security,
+) -> Command {
+    let all = [values, &[("{bootstrap}", addresses.bootstrap())]].concat();
+    let (words, own) = match script {
+        Script::Words(words) => (words.iter().map(|word| in_word(word, &all)).collect(), &[][..]),
+        Script::Shell { text, environment } => {
+            (vec!["sh".into(), "-c".into(), in_shell_text(text, &all).into()], &environment[..])
+        }
+    };
+    let mut command = command_for(&words, addresses, security);
+    command.envs(values.iter().map(|(placeholder, value)| (variable_of(placeholder), value)));
+    command.envs(own.iter().map(|(name, value)| (name, in_word(value.as_ref(), &all))));
+    command
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_stays_one_word_within_any_quotes() {
+        let path = r#"/a b/'"$(echo c)`;*\"#;
+        let text = r#"printf '%s\n' {dir}/1 "{dir}/2" '{dir}/3' "$(printf '%s' "{dir}"/4)" \'{dir} "${dir}" {other}"#;
+        let script = in_shell_text(text, &[("{dir}", path.to_owned())]);
+        let output = Command::new("sh")
+            .args(["-c", &script])
+            .env("TRIAL_DIR", path)
+            .env("dir", "own")
+            .output()
+            .unwrap();
+        let expected = format!("{path}/1\n{path}/2\n{path}/3\n{path}/4\n'{path}\nown\n{{other}}\n");
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), expected);
+    }
+}

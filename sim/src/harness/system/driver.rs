@@ -1,0 +1,322 @@
+//! Leads a system through its start, and gives its parts their turns. It also ends the outages and delays of servers.
+
+use super::feeds::Feed;
+use super::probes::{Probe, Probes};
+use super::readiness::{Progress, Readiness};
+use super::servers::Servers;
+use super::turn::{Halt, Turn};
+use crate::gateway::Gateway;
+use crate::gateway::system::{Passing, Stubbed};
+use crate::harness::cluster::{Cluster, SystemEvent};
+use crate::harness::history::Ending;
+use crate::harness::history::system::Item;
+use crate::harness::plan::ServicePlan;
+use crate::harness::plan::system::{Companion, Service, System};
+use crate::harness::processes::{Instances, Jobs, Program};
+use crate::host::{Clock, ConnectionId, ProcessEvent, ProcessId};
+use kafka::time::Time;
+use simulator::base::part_name::PartName;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::simulation::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr};
+
+/// How much of a system a run needs.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Whole,
+    /// The run ends after the last entry of `with` that runs once for all seeds.
+    Once,
+}
+
+/// What the phases of a run need to know of its system.
+#[derive(Copy, Clone, Default)]
+pub(crate) struct Status {
+    /// Whether a server refuses connections, is not ready, or has a delayed connection.
+    pub lacks_server: bool,
+    /// Whether the command of a feed is running, or is still to run.
+    pub is_feeding: bool,
+    pub is_probing: bool,
+}
+
+pub(crate) struct Driver<'a> {
+    plan: ServicePlan,
+    jobs: Jobs<'a>,
+    parts: Parts<'a>,
+    due: Time,
+}
+
+/// What takes turns.
+struct Parts<'a> {
+    system: &'a System,
+    scope: Scope,
+    start: Start<'a>,
+    servers: Servers<'a>,
+    feeds: Vec<Feed<'a>>,
+    probes: Probes<'a>,
+    /// The orders of steps that the next turn carries out.
+    orders: Vec<SystemOrder>,
+    /// Until when each server refuses connections, and each connection is delayed.
+    refusals: BTreeMap<PartName, Time>,
+    delays: BTreeSet<(Time, ConnectionId)>,
+}
+
+/// What the start of the system waits for.
+enum Start<'a> {
+    Step,
+    Servers,
+    /// These services are not ready yet.
+    Services(Vec<(&'a Service, Readiness)>),
+    Stores,
+    Nothing,
+}
+
+/// Opens the ports of the stubs and registries, and declares those of the programs.
+///
+/// # Errors
+/// If a port is in use.
+pub(crate) fn open_ports(system: &System, gateway: &mut Gateway<'_>) -> Result<(), Problem> {
+    for (name, port) in system.ports() {
+        let opened = match system.with.iter().find(|(own, _)| *own == name) {
+            Some((_, Companion::Served { served, .. })) => {
+                gateway.serve(name, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), served.clone())
+            }
+            _ => gateway.declare(name, port),
+        };
+        opened.map_err(|error| {
+            Problem::new(format!("the port {port} of {name} cannot be used: {error}"))
+                .help("in real time, a system needs its ports for itself; stop the server that has it, or change the port")
+        })?;
+    }
+    Ok(())
+}
+
+impl<'a> Driver<'a> {
+    pub fn new(program: &'a Program, plan: ServicePlan, scope: Scope) -> Driver<'a> {
+        let system = &*program.system;
+        let entries = if scope == Scope::Once { system.entries_until_once() } else { system.with.len() };
+        let parts = Parts {
+            system,
+            scope,
+            start: Start::Step,
+            servers: Servers::new(&system.with[..entries]),
+            feeds: Vec::new(),
+            probes: Probes::new(system),
+            orders: Vec::new(),
+            refusals: BTreeMap::new(),
+            delays: BTreeSet::new(),
+        };
+        Driver { plan, jobs: Jobs::new(program), parts, due: Time::NEVER }
+    }
+
+    /// Returns when [`Driver::proceed`] next has something to do.
+    pub fn due(&self) -> Time {
+        self.due
+    }
+
+    pub fn status(&self) -> Status {
+        let Parts { orders, servers, refusals, delays, feeds, probes, .. } = &self.parts;
+        Status {
+            lacks_server: !orders.is_empty()
+                || !servers.are_ready()
+                || !refusals.is_empty()
+                || !delays.is_empty(),
+            is_feeding: !feeds.iter().all(Feed::is_done),
+            is_probing: probes.is_busy(),
+        }
+    }
+
+    pub fn on_order(&mut self, order: SystemOrder) {
+        self.parts.orders.push(order);
+        self.due = Time::ZERO;
+    }
+
+    pub fn probe(&mut self, probe: Probe) {
+        self.parts.probes.begin(probe);
+        self.due = Time::ZERO;
+    }
+
+    /// Takes an event of a process that is no instance's.
+    pub fn on_process(&mut self, process: ProcessId, event: &ProcessEvent) {
+        if self.jobs.on_event(process, event) {
+            self.due = Time::ZERO;
+        }
+    }
+
+    /// Returns what the cluster must learn of some bytes, unless their caller is neither an instance nor a feed.
+    pub fn transfer(&self, passing: Passing, instances: &Instances<'_>) -> Option<Transfer> {
+        let Passing { connection, server, caller, callee, seen } = passing;
+        let instance = instances.of_process(caller).map(Caller::Instance);
+        Some(Transfer {
+            connection,
+            caller: instance.or_else(|| self.jobs.feed_of(caller).map(Caller::Feed))?,
+            server,
+            callee: callee.and_then(|callee| instances.of_process(callee)),
+            direction: seen.direction,
+            is_first: seen.is_first,
+            is_http: seen.is_http,
+            subject: seen.subject,
+            ids: seen.ids,
+        })
+    }
+
+    pub fn stubbed(&self, Stubbed { stub, ids, body }: Stubbed, gateway: &Gateway<'_>) -> SystemEvent {
+        let is_compared = self.plan.compares_values_in(Dataset::Store(stub));
+        let text = is_compared.then(|| gateway.security.users.hidden_in(&body).into_owned());
+        SystemEvent::Stubbed { stub, request: Item { ids, text } }
+    }
+
+    /// Gives the bytes that wait on a connection their fault.
+    pub fn decide(
+        &mut self,
+        connection: ConnectionId,
+        fault: Option<ExchangeFault>,
+        now: Time,
+        gateway: &mut Gateway<'_>,
+    ) {
+        if let Some(ExchangeFault::Delay(_, by)) = fault {
+            self.parts.delays.insert((now + by, connection));
+            self.due = self.due.min(now + by);
+        }
+        gateway.relay.decide(connection, fault, gateway.host);
+    }
+
+    /// Does what is due. Returns what the cluster must learn, and how the run ends if it cannot go on.
+    ///
+    /// # Errors
+    /// If no shell can be started, or a temporary file cannot be used.
+    pub fn proceed(
+        &mut self,
+        cluster: &dyn Cluster,
+        instances: &Instances<'_>,
+        gateway: &mut Gateway<'a>,
+    ) -> Result<(Vec<SystemEvent>, Option<Ending>), Problem> {
+        let mut turn = Turn {
+            now: cluster.now(),
+            plan: &self.plan,
+            observed: cluster.observations(),
+            gateway,
+            jobs: &mut self.jobs,
+            events: Vec::new(),
+            due: Time::NEVER,
+        };
+        let halt = self.parts.proceed(instances, &mut turn).err();
+        self.due = turn.due;
+        match halt {
+            None => Ok((turn.events, None)),
+            Some(Halt::Ends(ending)) => Ok((turn.events, Some(ending))),
+            Some(Halt::Fails(problem)) => Err(problem),
+        }
+    }
+
+    /// Stops the servers gracefully if what they leave matters. In virtual time, nothing of a run stays otherwise.
+    pub fn finish(&mut self, gateway: &mut Gateway<'_>) {
+        if self.parts.scope == Scope::Once || gateway.host.clock() == Clock::Real {
+            self.parts.servers.stop(gateway);
+        }
+    }
+}
+
+impl Parts<'_> {
+    fn proceed(&mut self, instances: &Instances<'_>, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
+        for order in std::mem::take(&mut self.orders) {
+            self.carry_out(order, turn);
+        }
+        self.end_faults(turn);
+        if !matches!(self.start, Start::Step) {
+            self.servers.proceed(turn)?;
+        }
+        for feed in &mut self.feeds {
+            feed.proceed(turn)?;
+        }
+        self.probes.proceed(turn)?;
+        self.continue_start(instances, turn)
+    }
+
+    fn carry_out(&mut self, order: SystemOrder, turn: &mut Turn<'_, '_>) {
+        match order {
+            SystemOrder::Prepare => self.start = Start::Servers,
+            SystemOrder::Feed => self.feeds = Feed::begin_all(self.system, turn.plan, turn.now),
+            SystemOrder::Outage { server, outage: Outage::Killed, until } => {
+                self.servers.kill(server, until, turn)
+            }
+            SystemOrder::Outage { server, outage: Outage::Refusing, until } => {
+                let ends = self.refusals.entry(server).or_insert(until);
+                *ends = until.max(*ends);
+                turn.gateway.relay.set_refusing(server, true, turn.gateway.host);
+            }
+        }
+    }
+
+    fn end_faults(&mut self, turn: &mut Turn<'_, '_>) {
+        self.refusals.retain(|server, until| {
+            let has_ended = turn.has_reached(*until);
+            if has_ended {
+                turn.gateway.relay.set_refusing(*server, false, turn.gateway.host);
+            }
+            !has_ended
+        });
+        while let Some(&(until, connection)) = self.delays.first()
+            && turn.has_reached(until)
+        {
+            self.delays.pop_first();
+            turn.gateway.relay.decide(connection, None, turn.gateway.host);
+        }
+    }
+
+    fn continue_start(&mut self, instances: &Instances<'_>, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
+        match &mut self.start {
+            Start::Servers if self.servers.are_ready() && self.scope == Scope::Once => {
+                return Err(Halt::Ends(Ending::Done));
+            }
+            Start::Servers if self.servers.are_ready() => {
+                turn.events.push(SystemEvent::Reached(Stage::Prepared));
+                let waiting = self
+                    .system
+                    .services
+                    .iter()
+                    .filter_map(|one| Some((one, Readiness::new(one.name?, turn.now))));
+                self.start = Start::Services(waiting.collect());
+            }
+            Start::Services(waiting) => {
+                while let Some((service, readiness)) = waiting.last_mut() {
+                    if !is_ready(service, readiness, instances, turn)? {
+                        return Ok(());
+                    }
+                    waiting.pop();
+                }
+                self.probes.begin(Probe::BeforeFeed);
+                self.start = Start::Stores;
+            }
+            Start::Stores if !self.probes.is_busy() => {
+                turn.events.push(SystemEvent::Reached(Stage::Listening));
+                self.start = Start::Nothing;
+                return Ok(());
+            }
+            _ => return Ok(()),
+        }
+        // The next stage begins when the cluster has learned of this one.
+        turn.due = turn.now;
+        Ok(())
+    }
+}
+
+/// Returns whether all instances of a service listen on its port, and its `ready` command has succeeded.
+fn is_ready(
+    service: &Service,
+    readiness: &mut Readiness,
+    instances: &Instances<'_>,
+    turn: &mut Turn<'_, '_>,
+) -> Result<bool, Halt> {
+    let own = turn.plan.instances.iter().filter(|instance| instance.service == service.name);
+    let mut ports = own.filter_map(|instance| Some((*instance, service.daemon.port?)));
+    let closed = ports.find(|(instance, port)| !instances.is_listening(*instance, *port, turn.gateway.host));
+    match (readiness.proceed(closed.is_none(), service.daemon.ready.as_ref(), turn)?, closed) {
+        (Progress::Waiting, _) => Ok(false),
+        (Progress::NeverListened, Some((instance, port))) => {
+            Err(Halt::Ends(Ending::NeverListened { instance, port }))
+        }
+        (Progress::Ready | Progress::NeverListened, _) => Ok(true),
+    }
+}
