@@ -1,4 +1,5 @@
-//! Reads a text file with samples for a feed. Each sample keeps its text, so that it reaches the service as it is written.
+//! Reads a text file with samples for a feed. Each sample keeps its text, so that it reaches the service as it is
+//! written.
 
 use serde_json::value::RawValue;
 use simulator::scenarios::problem::Problem;

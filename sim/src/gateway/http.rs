@@ -1,12 +1,12 @@
-//! One HTTP connection without I/O. hyper serves it through a pipe in memory, and the gateway's thread polls it, so that
-//! in virtual time every response arrives at a definite time.
+//! One HTTP connection without I/O. hyper serves it through a pipe in memory, and the gateway's thread polls it, so
+//! that in virtual time every response arrives at a definite time.
 
 use crate::host::Clock;
 use bytes::{Buf, Bytes, BytesMut};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
-use hyper::{Request, Response};
+use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -27,6 +27,12 @@ pub(super) struct HttpConnection {
     unread: BytesMut,
     /// Whether the client has closed its side, and the server has not been told yet.
     is_ending: bool,
+}
+
+pub(super) fn response(status: StatusCode, body: impl Into<Bytes>) -> Response<Bytes> {
+    let mut response = Response::new(body.into());
+    *response.status_mut() = status;
+    response
 }
 
 /// Notes that connections must be polled.

@@ -1,7 +1,7 @@
 //! What the gateway reports.
 
 use super::control::{Call, Caller};
-use super::system::{Passing, Stubbed};
+use super::system::Notice;
 use crate::host::{ConnectionId, ProcessEvent, ProcessId, Stop};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
@@ -33,11 +33,7 @@ pub(crate) enum Message {
         refusal: Option<String>,
     },
     Control(Call, Caller),
-    /// Bytes between two parts of the system wait for [`super::system::Relay::decide`].
-    Passing(Passing),
-    Stubbed(Stubbed),
-    /// A stub or a registry has got a request that it cannot answer as the user may expect.
-    Warning(String),
+    System(Notice),
     Process(ProcessId, ProcessEvent),
     Stop(Stop),
 }

@@ -129,7 +129,7 @@ impl<'a> Gateway<'a> {
             self.messages.push_back(Message::Control(call, caller));
         }
         self.brokers.proceed(self.host, &mut self.messages);
-        self.messages.append(&mut self.relay.messages);
+        self.messages.extend(self.relay.notices.drain(..).map(Message::System));
     }
 
     /// Answers the oldest unanswered frame of a connection. The response to `acks=0` has no pieces.

@@ -193,7 +193,7 @@ fn the_manual_is_short_and_its_index_links_to_every_page() {
         }
     }
     assert_none(unlisted, "pages that docs/README.md does not link to");
-    assert!(bytes <= 140_000, "the manual has {bytes} bytes outside its reference and internals");
+    assert!(bytes <= 160_000, "the manual has {bytes} bytes outside its reference and internals");
 }
 
 #[test]

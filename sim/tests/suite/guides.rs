@@ -115,13 +115,46 @@ fn on_any_machine(text: &str) -> String {
     Vec::from_iter(lines).join("\n").replace(|c: char| c.is_ascii_digit(), "")
 }
 
+/// Follows a guide in a copy of the directory `example` of `sim/examples`.
+fn follow_with(example: &str, page: &str) {
+    let directory = tempfile::tempdir().expect("a directory");
+    for file in
+        std::fs::read_dir(pages::root().join("sim/examples").join(example)).expect("the example exists")
+    {
+        let file = file.expect("the example can be listed");
+        if file.path().is_file() {
+            std::fs::copy(file.path(), directory.path().join(file.file_name())).expect("it can be copied");
+        }
+    }
+    follow_in(page, directory.path(), on_any_machine);
+}
+
 #[test]
 #[ignore = "needs Python with confluent-kafka; .ci/examples runs it"]
 fn test_your_service() {
-    for page in ["README.md", "docs/guides/test-your-service.md"] {
-        let directory = tempfile::tempdir().expect("a directory");
-        let service = pages::root().join("sim/examples/services/billing.py");
-        std::fs::copy(service, directory.path().join("billing.py")).expect("the service can be copied");
-        follow_in(page, directory.path(), on_any_machine);
-    }
+    follow_with("services", "docs/guides/test-your-service.md");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, and Python with psycopg and confluent-kafka; .ci/examples runs it"]
+fn test_with_postgresql() {
+    follow_with("systems", "docs/guides/test-with-postgresql.md");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, curl, and Python with psycopg and confluent-kafka; .ci/examples --all runs it"]
+fn test_an_outbox() {
+    follow_with("systems", "docs/guides/test-an-outbox.md");
+}
+
+#[test]
+fn the_readme_and_the_guides_quote_what_is_run() {
+    let outbox = pages::read("docs/guides/test-an-outbox.md");
+    let readme = pages::read("README.md");
+    let example =
+        readme.split("```").find(|block| block.starts_with("console")).expect("there is an example");
+    assert!(outbox.contains(example), "the README's example is not that of the guide");
+    assert!(outbox.contains(&pages::read("sim/examples/systems/shop.yaml")));
+    let ledger = pages::read("sim/examples/systems/ledger.yaml");
+    assert!(pages::read("docs/guides/test-with-postgresql.md").contains(&ledger));
 }

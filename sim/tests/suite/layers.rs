@@ -72,6 +72,7 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["harness/explain"],
     &["harness/cluster"],
     &["harness/processes"],
+    &["harness/system"],
     &["harness/faults"],
     &["harness/phases"],
     &["harness/simulated"],

@@ -23,7 +23,7 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 32] = [
+const NOT_DRAWN: [(&str, &str); 40] = [
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),
@@ -57,6 +57,14 @@ const NOT_DRAWN: [(&str, &str); 32] = [
     ("verb stop_instance", NEEDS_A_PROGRAM),
     ("verb pause_instance", NEEDS_A_PROGRAM),
     ("verb add_instance", NEEDS_A_PROGRAM),
+    ("verb lose_request", NEEDS_A_PROGRAM),
+    ("verb lose_reply", NEEDS_A_PROGRAM),
+    ("verb answer_503", NEEDS_A_PROGRAM),
+    ("verb delay_connection", NEEDS_A_PROGRAM),
+    ("verb kill_caller", NEEDS_A_PROGRAM),
+    ("verb pause_caller", NEEDS_A_PROGRAM),
+    ("verb refuse_connections", NEEDS_A_PROGRAM),
+    ("verb kill_server", NEEDS_A_PROGRAM),
     ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];

@@ -68,7 +68,7 @@ const STEP_SECTIONS: &[Section] = &[
     },
     Section { heading: "Messages", examples: &["messages"], starts: &["hold"] },
     Section { heading: "Requests of clients", examples: &["errors-for-clients"], starts: &["respond"] },
-    Section { heading: "Your service", examples: &[], starts: &["service"] },
+    Section { heading: "Your service", examples: &[], starts: &["service", "lose_request"] },
     Section { heading: "Security", examples: &["acls"], starts: &["grant_acl"] },
     Section {
         heading: "Disks",

@@ -1,8 +1,9 @@
 //! The ids of a system's feeds. Such a *marker* can be found in any bytes, without knowing their format.
 //!
 //! It consists of the number of its feed and the number of its record, so no text of a file becomes a part of it. It
-//! usually has the form of a UUID, with only digits, so that a change of case does not hide it. To replace an id of
-//! another length in a binary sample, it has the form `q7`, digits, `z`.
+//! usually has the form of a UUID, with only digits, so that a change of case does not hide it. A UUID is also found
+//! without its dashes, and as 16 bytes, which is how database drivers send it. To replace an id of another length in a
+//! binary sample, a marker has the form `q7`, digits, `z`.
 
 use memchr::memmem;
 use std::collections::BTreeSet;
@@ -18,11 +19,16 @@ pub const LENGTHS: RangeInclusive<usize> = 12..=128;
 pub const MOST_FEEDS: usize = 100;
 
 const UUID_PREFIX: &str = "71000000-7100-4000-80";
+const PREFIX_WITHOUT_DASHES: &str = "710000007100400080";
+const PREFIX_IN_BYTES: [u8; 9] = [0x71, 0, 0, 0, 0x71, 0, 0x40, 0, 0x80];
 const OTHER_PREFIX: &str = "q7";
 const OTHER_END: u8 = b'z';
 
 /// The digits of a feed's number.
 const FEED_DIGITS: usize = 2;
+
+/// The digits of a UUID that follow its prefix.
+const UUID_DIGITS: usize = FEED_DIGITS + 12;
 
 /// Returns the marker of the record `number` of a feed.
 pub fn marker(feed: usize, number: u64, length: usize) -> String {
@@ -43,30 +49,53 @@ pub fn feed_of(id: &str) -> Option<usize> {
     rest.get(..FEED_DIGITS)?.parse().ok()
 }
 
-/// Returns the marker in the form of a UUID with which `bytes` begin, if they have its prefix and the rest.
-fn uuid_at(bytes: &[u8]) -> Option<&[u8]> {
-    let whole = bytes.get(..UUID_LENGTH)?;
-    let (feed, rest) = whole[UUID_PREFIX.len()..].split_at(FEED_DIGITS);
-    let has_digits = feed.iter().chain(&rest[1..]).all(u8::is_ascii_digit);
-    (has_digits && rest[0] == b'-').then_some(whole)
+/// Returns the UUID whose prefix these characters follow, if they are enough digits.
+fn uuid_with(digits: impl Iterator<Item = u8>) -> Option<String> {
+    let digits: String = digits.take(UUID_DIGITS).take_while(u8::is_ascii_digit).map(char::from).collect();
+    let (feed, number) = digits.split_at_checked(FEED_DIGITS).filter(|_| digits.len() == UUID_DIGITS)?;
+    Some(format!("{UUID_PREFIX}{feed}-{number}"))
 }
 
-/// Returns the marker of another length with which `bytes` begin, if they have its prefix and the rest.
-fn other_at(bytes: &[u8]) -> Option<&[u8]> {
-    let digits =
-        bytes[OTHER_PREFIX.len()..].iter().take(*LENGTHS.end()).take_while(|byte| byte.is_ascii_digit());
-    let whole = bytes.get(..OTHER_PREFIX.len() + digits.count() + 1)?;
-    (whole.last() == Some(&OTHER_END) && LENGTHS.contains(&whole.len())).then_some(whole)
+fn uuid_in_text(rest: &[u8]) -> Option<String> {
+    let (feed, number) = rest.split_at_checked(FEED_DIGITS)?;
+    uuid_with(feed.iter().chain(number.strip_prefix(b"-")?).copied())
 }
+
+fn uuid_without_dashes(rest: &[u8]) -> Option<String> {
+    uuid_with(rest.iter().copied())
+}
+
+fn uuid_in_bytes(rest: &[u8]) -> Option<String> {
+    uuid_with(rest.iter().flat_map(|byte| [b'0' + (byte >> 4), b'0' + (byte & 0xf)]))
+}
+
+fn of_other_length(rest: &[u8]) -> Option<String> {
+    let digits = rest.iter().take(*LENGTHS.end()).take_while(|byte| byte.is_ascii_digit()).count();
+    let own = rest.get(..=digits).filter(|own| own.last() == Some(&OTHER_END))?;
+    Some(format!("{OTHER_PREFIX}{}", String::from_utf8_lossy(own)))
+        .filter(|marker| LENGTHS.contains(&marker.len()))
+}
+
+/// Reads a marker from the bytes that follow its prefix.
+type Reader = fn(&[u8]) -> Option<String>;
 
 /// Returns the different markers in some pieces of bytes, in the order of their feeds and numbers.
 pub fn markers_in(pieces: &[&[u8]]) -> Vec<Box<str>> {
+    let forms: [(&[u8], Reader); 4] = [
+        (UUID_PREFIX.as_bytes(), uuid_in_text),
+        (PREFIX_WITHOUT_DASHES.as_bytes(), uuid_without_dashes),
+        (&PREFIX_IN_BYTES, uuid_in_bytes),
+        (OTHER_PREFIX.as_bytes(), of_other_length),
+    ];
     let mut found = BTreeSet::new();
     for bytes in pieces {
-        found.extend(memmem::find_iter(bytes, UUID_PREFIX).filter_map(|start| uuid_at(&bytes[start..])));
-        found.extend(memmem::find_iter(bytes, OTHER_PREFIX).filter_map(|start| other_at(&bytes[start..])));
+        for (prefix, read) in forms {
+            found.extend(
+                memmem::find_iter(bytes, prefix).filter_map(|start| read(&bytes[start + prefix.len()..])),
+            );
+        }
     }
-    found.into_iter().map(|marker| String::from_utf8_lossy(marker).into()).collect()
+    found.into_iter().map(Box::from).collect()
 }
 
 #[cfg(test)]
@@ -80,6 +109,17 @@ mod tests {
             let bytes = [b"\xff12", other.as_bytes(), one.as_bytes(), b"34z", other.as_bytes()].concat();
             assert_eq!(markers_in(&[&bytes, one.as_bytes()]), [one.as_str().into(), other.as_str().into()]);
             assert_eq!((feed_of(&one), feed_of(&other)), (Some(3), Some(41)));
+        }
+    }
+
+    #[test]
+    fn a_uuid_is_found_without_its_dashes_and_as_bytes() {
+        let id = marker(12, 3456, UUID_LENGTH);
+        let digits = id.replace('-', "");
+        let bytes = u128::from_str_radix(&digits, 16).unwrap().to_be_bytes();
+        for form in [digits.as_bytes(), &bytes] {
+            assert_eq!(markers_in(&[form]), [id.as_str().into()]);
+            assert!(markers_in(&[&form[..form.len() - 1]]).is_empty());
         }
     }
 

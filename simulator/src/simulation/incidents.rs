@@ -4,7 +4,7 @@
 use super::World;
 use super::instances::{Exit, InstanceId};
 use super::request_faults::Moment;
-use super::system::{ExchangeFault, Outage};
+use super::system::{Caller, ExchangeFault, Outage};
 use crate::base::facts::Side;
 use crate::base::part_name::PartName;
 use kafka::era::Era;
@@ -56,6 +56,7 @@ pub enum What {
     },
     /// A fault has hit an exchange with a server of the system.
     Disturbed {
+        caller: Caller,
         server: PartName,
         fault: ExchangeFault,
     },
@@ -103,7 +104,9 @@ impl Incident {
             What::TimedOut { transactional_id } => {
                 format!("the transaction of {who} TIMES OUT (transactional id {transactional_id})")
             }
-            What::Disturbed { server, fault } => format!("{who} sends a request to {server}, {fault}"),
+            What::Disturbed { caller, server, fault } => {
+                format!("{caller} sends a request to {server}, {fault}")
+            }
             What::Unavailable { server, outage: Outage::Refusing, span } => {
                 format!("{server} CLOSES its connections, and refuses new ones for {} ms", span.millis())
             }

@@ -1,4 +1,5 @@
-//! The user's system around its services, as the cluster sees it: how far it has started, and the faults of its servers.
+//! The user's system around its services, as the cluster sees it: how far it has started, and the faults of its
+//! servers.
 //!
 //! The servers run outside the simulation. The harness reports each [`Transfer`] between a caller and a server, and
 //! learns here which fault it gets. So these faults are steps, and a replay repeats them.
@@ -94,7 +95,7 @@ pub struct Transfer {
     /// Whether the bytes begin the request or the reply. Later ones are reported only if they have ids.
     pub is_first: bool,
     pub is_http: bool,
-    /// The method and path of an HTTP request, or the first word of an SQL statement.
+    /// The method and path of an HTTP request, the status of its response, or the first word of an SQL statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -215,6 +216,8 @@ impl Waiting {
 #[derive(Clone, Default, Debug)]
 pub struct System {
     pub stage: Stage,
+    /// Whether the services may have nothing to send before the feed, because they wait for its commands.
+    pub(crate) may_start_silently: bool,
     orders: VecDeque<SystemOrder>,
     /// The faults that can still apply, oldest first.
     waiting: Vec<Waiting>,
@@ -280,7 +283,7 @@ impl World {
     #[doc(hidden)]
     pub fn reach_stage(&mut self, stage: Stage) {
         self.system.stage = stage;
-        if stage == Stage::Listening && !self.instances.listening.is_empty() {
+        if stage == Stage::Listening && self.system.may_start_silently {
             self.instances.first_request.get_or_insert(self.nodes.now);
         }
     }
@@ -321,8 +324,8 @@ impl World {
                     self.system.faults_end = self.system.faults_end.max(now + by);
                 }
                 self.add_incident(
-                    (instance, &caller.to_string()),
-                    What::Disturbed { server: *server, fault },
+                    (instance, ""),
+                    What::Disturbed { caller: *caller, server: *server, fault },
                     None,
                 );
             }

@@ -11,7 +11,7 @@ use crate::harness::plan::system::{Companion, Daemon, Service, System};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, topic_named};
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
 use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
 use simulator::simulation::instances::MOST_INSTANCES;
 use std::collections::BTreeMap;
@@ -19,6 +19,8 @@ use std::path::Path;
 
 /// The largest system file, in bytes.
 const LARGEST: u64 = 1 << 20;
+
+const QUOTES: &str = "indent with spaces. Within `{ }` or `[ ]`, a text with a comma or a placeholder such as {dir} needs quotes";
 
 pub(in crate::cli) struct ReadSystem {
     pub system: System,
@@ -34,7 +36,10 @@ pub(in crate::cli) struct ReadSystem {
 /// The first mistake in the file or in one that it names, with its line.
 pub(in crate::cli) fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
     let source = Source::read_as(path, "system", LARGEST)?;
-    let documents = yaml::parse(&source, Repeated::Refused)?;
+    let documents = yaml::parse(&source, Repeated::Refused).map_err(|problem| {
+        let is_of_syntax = problem.what.contains("not valid YAML");
+        if is_of_syntax { problem.help(QUOTES) } else { problem }
+    })?;
     let root = match &documents[..] {
         [root] => root,
         [] => {
@@ -175,13 +180,32 @@ impl ReadSystem {
 
     fn add_judgements(&mut self, file: &SystemFile, root: Node<'_>) -> Result<(), Problem> {
         for (index, text) in file.expect.iter().enumerate() {
-            self.expect.push(text.parse().map_err(|what| root.at("expect").item(index).problem(what))?);
+            let node = root.at("expect").item(index);
+            let expectation: Expectation = text.parse().map_err(|what| node.problem(what))?;
+            // A misspelt store would be an empty topic, for which `never` holds.
+            let outputs = self.outline.resolve(expectation.clone()).outputs;
+            if expectation.guarantee == Guarantee::Never
+                && let Some((name, store)) =
+                    outputs.into_iter().find_map(|output| Some((output, self.store_like(output)?)))
+            {
+                let help = format!("did you mean `{store}`? If it is a topic, add it to `topics`");
+                return Err(node.problem(format!("there is no store `{name}`")).help(help));
+            }
+            self.expect.push(expectation);
         }
         if let Some(TextOr(check)) = &file.check {
             self.system.check = Some(root.at("check").script("run", &check.run, &check.env)?);
             self.outline.checked = true;
         }
         Ok(())
+    }
+
+    /// Returns the store or stub whose name is similar to that of a topic which only `expect` names.
+    fn store_like(&self, dataset: Dataset) -> Option<&'static str> {
+        let Dataset::Topic(topic) = dataset else { return None };
+        let stores = self.outline.datasets().into_iter().filter(|own| matches!(own, Dataset::Store(_)));
+        near(topic.name(), stores.map(Dataset::name))
+            .filter(|_| self.outline.topics.iter().all(|own| own != topic.name()))
     }
 
     /// # Errors

@@ -84,13 +84,13 @@ pub struct Test {
     #[arg(long, value_name = "WHERE", help_heading = "Input and output")]
     pub record_id: Option<RecordId>,
     /// What must become of the records of the topic IN: `at-least-once`, `exactly-once`, `in-order` or `never` in OUT,
-    /// which may list several topics with commas. For a service that filters, enriches or fans out: `same-as-without-faults`,
-    /// or `at-least-as-without-faults`, which allows repeats. Can be repeated.
+    /// which may list several topics with commas. For a service that filters, enriches or fans out:
+    /// `same-as-without-faults`, or `at-least-as-without-faults`, which allows repeats. Can be repeated.
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
     /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm,
-    /// no-commit, idle-instance, refused, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record is
-    /// repeated or pending. Takes a list, as in duplicated,exit.
+    /// no-commit, idle-instance, refused, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record
+    /// is repeated or pending. Takes a list, as in duplicated,exit.
     #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
     pub fail_on: Vec<String>,
     /// The number of copies of the service [default: 1].

@@ -19,6 +19,15 @@ const LONGEST_SUBJECT: usize = 80;
 /// The only words that are quoted from a request that is not HTTP. Any other text may be a password.
 const STATEMENTS: [&str; 7] = ["BEGIN", "COMMIT", "ROLLBACK", "SELECT", "INSERT", "UPDATE", "DELETE"];
 
+/// What the relay reports.
+pub(crate) enum Notice {
+    /// These bytes wait until the owner has decided on their fault.
+    Passing(Passing),
+    Stubbed(Stubbed),
+    /// A stub or a registry has got a request that it cannot answer as the user may expect.
+    Warning(String),
+}
+
 /// Bytes that begin a request or a reply, or that have further ids.
 pub(crate) struct Passing {
     /// The caller's connection.

@@ -2,13 +2,14 @@
 //! them. Behind a port is a program, or what Trial has `served` itself: a `stub`, or a `registry` of `schemas`.
 
 mod exchanges;
+mod protobuf;
 mod registry;
 mod relay;
 mod schemas;
 mod served;
 mod stub;
 
-pub(crate) use exchanges::{Passing, Stubbed};
+pub(crate) use exchanges::{Notice, Passing, Stubbed};
 pub(crate) use registry::Registry;
 pub(crate) use relay::Relay;
 pub(crate) use schemas::{LARGEST_SCHEMA, Schema};

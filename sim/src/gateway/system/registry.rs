@@ -1,7 +1,7 @@
 //! A Schema Registry with the routes that Confluent's serializers use. It checks no compatibility, and deletes nothing.
 
 use super::schemas::Schema;
-use super::served::response;
+use crate::gateway::http::response;
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderValue, ORIGIN};
 use hyper::{Request, Response, StatusCode};
@@ -39,8 +39,11 @@ fn no_schema() -> Refusal {
     Refusal(40403, "Schema not found".to_owned())
 }
 
-fn schema_in(request: &Request<Bytes>) -> Result<Schema, Refusal> {
-    Schema::of_request(request.body()).map_err(|why| Refusal(42201, format!("Invalid schema: {why}")))
+/// Returns the values of a parameter in the query of a request.
+fn parameter(name: &str, request: &Request<Bytes>) -> Vec<String> {
+    let pairs = request.uri().query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
+    let values = pairs.filter(|(own, _)| *own == name).map(|(_, value)| value.replace('+', " "));
+    values.map(|value| percent_decode_str(&value).decode_utf8_lossy().into_owned()).collect()
 }
 
 impl Registry {
@@ -90,8 +93,7 @@ impl Registry {
         let segments: Vec<_> =
             segments.map(|segment| percent_decode_str(segment).decode_utf8_lossy()).collect();
         let segments: Vec<&str> = segments.iter().map(AsRef::as_ref).collect();
-        let mut query = request.uri().query().unwrap_or_default().split('&');
-        let is_serialized = query.any(|pair| pair == "format=serialized");
+        let is_serialized = parameter("format", request) == ["serialized"];
         let value = match (request.method().as_str(), &segments[..]) {
             ("GET", []) => json!({}),
             ("GET", ["schemas", "types"]) => json!(["JSON", "PROTOBUF", "AVRO"]),
@@ -119,14 +121,26 @@ impl Registry {
                 let id = self.versions(subject)?[self.number(subject, version)? - 1];
                 return Ok(self.schemas[id - 1].text(is_serialized));
             }
+            ("GET", ["subjects", subject, "metadata"]) => {
+                let wanted: Vec<_> =
+                    parameter("key", request).into_iter().zip(parameter("value", request)).collect();
+                let has_all = |id: &usize| {
+                    wanted.iter().all(|(key, value)| self.schemas[id - 1].has_property(key, value))
+                };
+                let position = self.versions(subject)?.iter().rposition(has_all);
+                self.version(subject, 1 + position.ok_or_else(no_schema)?, is_serialized)
+            }
+            // A client keeps the schema in these two answers, so it must have the form that the client has sent.
             ("POST", ["subjects", subject, "versions"]) => {
-                self.add(subject, schema_in(request)?, is_serialized, warn)?
+                let schema = self.schema_in(request)?;
+                let is_serialized = schema.is_serialized();
+                self.add(subject, schema, is_serialized, warn)?
             }
             ("POST", ["subjects", subject]) => {
-                let schema = schema_in(request)?;
+                let schema = self.schema_in(request)?;
                 let position =
                     self.versions(subject)?.iter().position(|id| self.schemas[id - 1].is_same(&schema));
-                self.version(subject, 1 + position.ok_or_else(no_schema)?, is_serialized)
+                self.version(subject, 1 + position.ok_or_else(no_schema)?, schema.is_serialized())
             }
             ("POST", ["compatibility", "subjects", _, "versions", ..]) => {
                 warn(NO_CHECK.to_owned());
@@ -169,6 +183,15 @@ impl Registry {
             warn(format!("has accepted version {version} of {subject} without checking its compatibility"));
         }
         Ok(self.version(subject, version, is_serialized))
+    }
+
+    fn schema_in(&self, request: &Request<Bytes>) -> Result<Schema, Refusal> {
+        let find = |subject: &str, version: u64| {
+            let id = self.subjects.get(subject)?.get(usize::try_from(version).ok()?.checked_sub(1)?)?;
+            Some(&self.schemas[id - 1])
+        };
+        Schema::of_request(request.body(), find)
+            .map_err(|why| Refusal(42201, format!("Invalid schema: {why}")))
     }
 
     fn id(&self, text: &str) -> Result<usize, Refusal> {

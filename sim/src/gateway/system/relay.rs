@@ -1,9 +1,8 @@
 //! Passes the bytes between a caller and a server of the system. The beginning of each request and reply waits until
 //! the owner has decided which fault it gets. In real time the caller is unknown, and nothing waits.
 
-use super::exchanges::{Exchanges, Passing};
+use super::exchanges::{Exchanges, Notice, Passing};
 use super::served::{Served, Shared};
-use crate::gateway::Message;
 use crate::gateway::http::HttpConnection;
 use crate::host::{ConnectionId, Host, ProcessId};
 use bytes::Bytes;
@@ -23,7 +22,7 @@ pub(crate) struct Relay {
     links: BTreeMap<ConnectionId, Link>,
     /// The caller's connection for each connection with a server.
     callers: BTreeMap<ConnectionId, ConnectionId>,
-    pub(in crate::gateway) messages: VecDeque<Message>,
+    pub(in crate::gateway) notices: VecDeque<Notice>,
 }
 
 struct Port {
@@ -201,7 +200,7 @@ impl Relay {
                 let callee =
                     if let Upstream::Program(_, callee) = link.upstream { Some(callee) } else { None };
                 let server = self.ports[&link.port].name;
-                self.messages.push_back(Message::Passing(Passing {
+                self.notices.push_back(Notice::Passing(Passing {
                     connection: id,
                     server,
                     caller,
@@ -241,7 +240,7 @@ impl Relay {
                     ));
                 }
                 let served = self.ports[&link.port].served.as_ref().expect("Trial serves the port");
-                self.messages.extend(served.take_messages());
+                self.notices.extend(served.take_notices());
             }
             (Direction::Request, Piece::Bytes(_), Upstream::None) => {}
             (Direction::Request, Piece::End { .. }, Upstream::None) => self.close(id, host),

@@ -1,18 +1,12 @@
 //! The schemas of the registry: when two are the same, and in which form a client gets one.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use prost::Message;
-use prost_types::{DescriptorProto, FileDescriptorProto};
+use super::protobuf::ProtoFile;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::path::Path;
 
 /// The largest schema, in bytes.
 pub(crate) const LARGEST_SCHEMA: u64 = 1 << 20;
-
-/// The deepest nesting of braces in a `.proto` text. Its parser is recursive.
-const DEEPEST: usize = 64;
 
 #[derive(Copy, Clone, Default, PartialEq, Eq, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "UPPERCASE")]
@@ -44,44 +38,10 @@ pub(crate) struct Schema {
 }
 
 /// A schema without its layout.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 enum Meaning {
     Json(Value),
-    Protobuf(Box<FileDescriptorProto>),
-}
-
-/// Reads a `.proto` text, or a descriptor in Base64, which the clients for Python, Go and .NET send.
-fn descriptor(text: &str) -> Result<FileDescriptorProto, String> {
-    if let Some(file) =
-        STANDARD.decode(text).ok().and_then(|bytes| FileDescriptorProto::decode(&bytes[..]).ok())
-    {
-        return Ok(file);
-    }
-    let mut depth: usize = 0;
-    for letter in text.chars() {
-        depth = (depth + usize::from(letter == '{')).saturating_sub(usize::from(letter == '}'));
-        if depth > DEEPEST {
-            return Err(format!("it is nested more than {DEEPEST} levels deep"));
-        }
-    }
-    let file = protox_parse::parse("default", text).map_err(|error| error.to_string())?;
-    Ok(FileDescriptorProto { source_code_info: None, ..file })
-}
-
-/// Returns the names of some messages, each with the names, numbers and types of its fields. A descriptor that was
-/// parsed has less than one that was compiled, and has the names of types as they were written.
-fn fields_of(messages: &[DescriptorProto]) -> Value {
-    let mut all = Map::new();
-    for message in messages {
-        let mut fields = Map::new();
-        for field in &message.field {
-            let of_name = field.type_name.as_ref().and_then(|name| name.rsplit('.').next());
-            let kind = of_name.unwrap_or(field.r#type().as_str_name());
-            fields.insert(field.number().to_string(), json!([field.name, kind, field.label() as i32]));
-        }
-        all.insert(message.name().to_owned(), json!([fields, fields_of(&message.nested_type)]));
-    }
-    all.into()
+    Protobuf(Box<ProtoFile>),
 }
 
 /// Returns an Avro schema in which `{"type": "string"}` is `"string"`, and each name is a full one. Serializers write
@@ -128,7 +88,12 @@ fn plain_avro(schema: &Value, namespace: &str) -> Value {
 }
 
 impl Schema {
-    fn new(kind: Kind, text: String, extras: Map<String, Value>) -> Result<Schema, String> {
+    fn new(
+        kind: Kind,
+        text: String,
+        extras: Map<String, Value>,
+        imported: &[&ProtoFile],
+    ) -> Result<Schema, String> {
         if text.len() as u64 > LARGEST_SCHEMA {
             return Err(format!("it is larger than the limit of {LARGEST_SCHEMA} bytes"));
         }
@@ -136,7 +101,7 @@ impl Schema {
         let meaning = match kind {
             Kind::Avro => Meaning::Json(plain_avro(&json()?, "")),
             Kind::Json => Meaning::Json(json()?),
-            Kind::Protobuf => Meaning::Protobuf(Box::new(descriptor(&text)?)),
+            Kind::Protobuf => Meaning::Protobuf(Box::new(ProtoFile::read(&text, imported)?)),
         };
         Ok(Schema { kind, text, extras, meaning })
     }
@@ -155,15 +120,29 @@ impl Schema {
             Some("json") => Kind::Json,
             _ => return Err("expected a name that ends with .avsc, .proto or .json".to_owned()),
         };
-        Schema::new(kind, text.to_owned(), Map::new())
+        Schema::new(kind, text.to_owned(), Map::new(), &[])
     }
 
-    pub(super) fn of_request(body: &[u8]) -> Result<Schema, String> {
+    /// `find` returns the schema with a subject and a version, for references.
+    pub(super) fn of_request<'a>(
+        body: &[u8],
+        find: impl Fn(&str, u64) -> Option<&'a Schema>,
+    ) -> Result<Schema, String> {
         let sent: Sent = serde_json::from_slice(body).map_err(|error| error.to_string())?;
+        let mut imported = Vec::new();
+        for reference in sent.references.iter().flatten() {
+            let schema = reference["subject"]
+                .as_str()
+                .zip(reference["version"].as_u64())
+                .and_then(|(subject, version)| find(subject, version));
+            if let Some(Meaning::Protobuf(file)) = schema.map(|schema| &schema.meaning) {
+                imported.push(&**file);
+            }
+        }
         let references = sent.references.filter(|all| !all.is_empty()).map(Value::from);
         let extras = [("references", references), ("metadata", sent.metadata), ("ruleSet", sent.rule_set)];
         let extras = extras.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
-        Schema::new(sent.schema_type.unwrap_or_default(), sent.schema, extras)
+        Schema::new(sent.schema_type.unwrap_or_default(), sent.schema, extras, &imported)
     }
 
     pub(super) fn size(&self) -> usize {
@@ -172,31 +151,28 @@ impl Schema {
 
     pub(super) fn is_same(&self, other: &Schema) -> bool {
         let has_same_meaning = match (&self.meaning, &other.meaning) {
-            (Meaning::Protobuf(one), Meaning::Protobuf(another))
-                if self.is_compiled() != other.is_compiled() =>
-            {
-                let enums = |file: &FileDescriptorProto| {
-                    Vec::from_iter(file.enum_type.iter().map(|one| one.value.len()))
-                };
-                one.package == another.package
-                    && fields_of(&one.message_type) == fields_of(&another.message_type)
-                    && enums(one) == enums(another)
-            }
-            (one, another) => one == another,
+            (Meaning::Protobuf(one), Meaning::Protobuf(another)) => one.plain == another.plain,
+            (Meaning::Json(one), Meaning::Json(another)) => one == another,
+            _ => false,
         };
         self.kind == other.kind && self.extras == other.extras && has_same_meaning
     }
 
-    fn is_compiled(&self) -> bool {
-        self.kind == Kind::Protobuf && STANDARD.decode(&self.text).is_ok()
+    /// Returns whether the schema was given as a Protobuf descriptor.
+    pub(super) fn is_serialized(&self) -> bool {
+        matches!(&self.meaning, Meaning::Protobuf(file) if file.was_serialized)
+    }
+
+    /// Returns whether the schema's metadata has a property.
+    pub(super) fn has_property(&self, name: &str, value: &str) -> bool {
+        self.extras.get("metadata").is_some_and(|metadata| metadata["properties"][name] == value)
     }
 
     /// Returns the text. With `is_serialized`, that of a Protobuf schema is its descriptor in Base64.
     pub(super) fn text(&self, is_serialized: bool) -> String {
         match &self.meaning {
-            Meaning::Protobuf(file) if is_serialized && !self.is_compiled() => {
-                STANDARD.encode(file.encode_to_vec())
-            }
+            Meaning::Protobuf(file) if is_serialized && !file.was_serialized => file.serialized(),
+            Meaning::Protobuf(file) if !is_serialized && file.was_serialized => file.plain.clone(),
             _ => self.text.clone(),
         }
     }
@@ -229,15 +205,5 @@ mod tests {
             {"name":"next","type":["null","shop.Order"]}]}"#;
         assert!(file("a.avsc", written).is_same(&file("b.json", sent)));
         assert!(!file("a.avsc", written).is_same(&file("a.avsc", &sent.replace("string", "bytes"))));
-    }
-
-    #[test]
-    fn a_protobuf_text_is_the_same_as_its_descriptor() {
-        let text = "syntax = \"proto3\"; // An order.\nmessage Order { string id = 1; }";
-        let compiled = file("a.proto", &file("a.proto", text).text(true));
-        assert!(compiled.is_compiled() && compiled.is_same(&file("a.proto", text)));
-        assert!(!compiled.is_same(&file("a.proto", &text.replace("= 1", "= 2"))));
-        assert!(Schema::of_file(Path::new("a.proto"), "message {").is_err());
-        assert!(Schema::of_file(Path::new("a.proto"), &"message A {".repeat(50_000)).is_err());
     }
 }

@@ -1,9 +1,9 @@
 //! What Trial itself serves on a port of a system: a stub or a registry.
 
-use super::exchanges::Stubbed;
+use super::exchanges::{Notice, Stubbed};
 use super::registry::Registry;
 use super::stub::Stub;
-use crate::gateway::Message;
+use crate::gateway::http::response;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
@@ -29,23 +29,17 @@ pub(crate) enum Served {
 pub(super) struct Shared {
     name: PartName,
     served: RefCell<Served>,
-    messages: RefCell<Vec<Message>>,
+    notices: RefCell<Vec<Notice>>,
     warnings: RefCell<BTreeSet<String>>,
-}
-
-pub(super) fn response(status: StatusCode, body: impl Into<Bytes>) -> Response<Bytes> {
-    let mut response = Response::new(body.into());
-    *response.status_mut() = status;
-    response
 }
 
 impl Shared {
     pub fn new(name: PartName, served: Served) -> Shared {
-        Shared { name, served: served.into(), messages: RefCell::default(), warnings: RefCell::default() }
+        Shared { name, served: served.into(), notices: RefCell::default(), warnings: RefCell::default() }
     }
 
-    pub fn take_messages(&self) -> Vec<Message> {
-        self.messages.take()
+    pub fn take_notices(&self) -> Vec<Notice> {
+        self.notices.take()
     }
 
     pub async fn answer(self: Rc<Shared>, request: Request<Incoming>) -> Response<Full<Bytes>> {
@@ -69,7 +63,7 @@ impl Shared {
                 let (answer, effect) = stub.answer(request, &mut warn);
                 if let Some(ids) = effect {
                     let body = String::from_utf8_lossy(request.body()).into_owned();
-                    self.messages.borrow_mut().push(Message::Stubbed(Stubbed { stub: self.name, ids, body }));
+                    self.notices.borrow_mut().push(Notice::Stubbed(Stubbed { stub: self.name, ids, body }));
                 }
                 answer
             }
@@ -80,7 +74,7 @@ impl Shared {
     fn warn(&self, warning: &str) {
         let mut earlier = self.warnings.borrow_mut();
         if earlier.len() < MOST_WARNINGS && earlier.insert(warning.to_owned()) {
-            self.messages.borrow_mut().push(Message::Warning(format!("{} {warning}", self.name)));
+            self.notices.borrow_mut().push(Notice::Warning(format!("{} {warning}", self.name)));
         }
     }
 }

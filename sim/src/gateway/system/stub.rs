@@ -1,6 +1,6 @@
 //! An HTTP server with fixed answers. The requests that it takes as effects are a store.
 
-use super::served::response;
+use crate::gateway::http::response;
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};

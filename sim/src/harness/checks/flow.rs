@@ -11,10 +11,14 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use simulator::base::markers::feed_of;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::simulation::system::Caller;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.
 const MOST_OTHER_IDS: usize = 3;
+
+/// The least number of last ids without an output that suggest a stall.
+const SHORTEST_STALL: usize = 3;
 
 /// The records of one expectation.
 pub(crate) struct Flow {
@@ -85,6 +89,26 @@ pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory
     })
 }
 
+/// Returns why the ids of a feed's command may never have reached a service, if they may not.
+fn why_not_offered(records: &Records<'_>, service: &ServiceHistory) -> Option<String> {
+    let Dataset::Calls(feed) = records.input.first()?.position.dataset() else { return None };
+    let mut exchanges = service.observed.system.exchanges.iter();
+    let is_offered = records.input.iter().any(|call| call.is_committed())
+        || exchanges.any(|one| one.caller == Caller::Feed(feed) && one.has_reply && !one.sent.is_empty());
+    (!is_offered)
+        .then(|| format!("the command of {feed} has never succeeded, and no declared port has replied to it"))
+}
+
+/// Returns why a store shows neither repeats nor an order, if the guarantee is about those.
+fn why_one_line(expectation: &Expectation, records: &Records<'_>) -> Option<String> {
+    let mut positions = records.output.iter().filter(|entry| entry.id.is_some()).map(|entry| entry.position);
+    let first = positions.next().filter(|first| matches!(first.dataset(), Dataset::Store(_)))?;
+    let needs_lines = matches!(expectation.guarantee, Guarantee::ExactlyOnce | Guarantee::InOrder);
+    let is_one_line = records.outputs.len() > 1 && positions.all(|position| position == first);
+    (needs_lines && is_one_line)
+        .then(|| format!("{} has all ids in one line, and needs a line for each effect", first.dataset()))
+}
+
 /// For each pair of an input and an output lane: the rank of the latest first output so far, and its input.
 type Latest<'a> = BTreeMap<(Lane, Lane), (i64, &'a Entry)>;
 
@@ -115,6 +139,7 @@ impl Flow {
         let records = Records::of(expectation, &service.observed.logs);
         if expectation.guarantee == Guarantee::Never {
             flow.find_forbidden(&records);
+            flow.unreadable = why_not_offered(&records, service).filter(|_| flow.findings.is_empty());
             return flow;
         }
         let baseline = service.observed.baselines.get(&expectation.to_string());
@@ -131,11 +156,13 @@ impl Flow {
         flow.compare_fed(&records, baseline, &service.positions);
         flow.count_unfed(&records, baseline, service);
         if let Some(baseline) = baseline {
-            flow.compare_derived(&records, baseline, &service.positions);
+            flow.compare_derived(&records, baseline, service);
         }
         if expectation.guarantee == Guarantee::InOrder {
             flow.find_split_keys(&records);
         }
+        flow.allow_for_a_stall(&records);
+        flow.unreadable = why_one_line(expectation, &records).filter(|_| flow.findings.is_empty());
         flow
     }
 
@@ -206,6 +233,20 @@ impl Flow {
             .shared_sort_by_key(|(entry, _)| (entry.in_kafka.map(|record| record.timestamp), entry.position));
         findings.dedup_by_key(|(entry, _)| (entry.position, entry.id.as_deref()));
         self.findings = findings.into_iter().map(|(_, finding)| finding).collect();
+    }
+
+    /// Outside Kafka, no offset shows that a service has passed an id. So if the output stops for good at some id, the
+    /// service may be stuck and have lost nothing.
+    fn allow_for_a_stall(&mut self, records: &Records<'_>) {
+        let inputs: Vec<_> = records.first_inputs().filter(|(_, entry)| entry.is_committed()).collect();
+        let last_arrived = inputs.iter().rposition(|(id, _)| !committed(records.outputs_of(id)).is_empty());
+        let Some(last) = last_arrived.filter(|last| last + SHORTEST_STALL < inputs.len()) else { return };
+        let (_, last) = inputs[last];
+        for finding in self.findings.iter_mut().filter(|finding| finding.input > Some(last.position)) {
+            if let (Breach::Missing { is_passed }, None) = (&mut finding.breach, last.position.place()) {
+                *is_passed = false;
+            }
+        }
     }
 
     /// Notes an id that has more outputs than its `inputs`, and returns the finding if the guarantee forbids that.
@@ -287,18 +328,22 @@ impl Flow {
     }
 
     /// Checks the ids that the service has made itself, with faults or without.
-    fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, positions: &Positions) {
+    fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, service: &ServiceHistory) {
+        // In a system, a marker that the input lacks is of another feed, or its command has failed in this run.
+        let is_derived = |id: &str| {
+            !records.inputs.contains_key(id) && !(service.plan.is_system() && feed_of(id).is_some())
+        };
         // They may follow from any input, so they can be compared only if the service has had all of it.
         let has_all_input = records.count_inputs() == baseline.inputs
             && records.input.iter().all(|entry| entry.removed_early.is_none());
         if !has_all_input {
-            self.lacks_input = baseline.by_id.keys().any(|id| !records.inputs.contains_key(&**id));
+            self.lacks_input = baseline.by_id.keys().any(|id| is_derived(id));
             return;
         }
-        let is_finished = unfinished(records.input.iter().copied(), positions).is_none();
+        let is_finished = unfinished(records.input.iter().copied(), &service.positions).is_none();
         let ids: BTreeSet<&str> =
             baseline.by_id.keys().map(|id| &**id).chain(records.outputs.keys().copied()).collect();
-        for id in ids.into_iter().filter(|id| !records.inputs.contains_key(id)) {
+        for id in ids.into_iter().filter(|id| is_derived(id)) {
             self.derived += 1;
             let is_passed = is_finished && !records.has_open_output(id);
             let finding =

@@ -128,7 +128,13 @@ impl Remarks<'_> {
         let allows_repeats = !matches!(guarantee, Guarantee::ExactlyOnce | Guarantee::SameAsWithoutFaults);
         if allows_repeats && !flow.repeated.is_empty() {
             let records = counted(flow.repeated.len() as u64, "record", "records");
-            self.add(RemarkKind::Duplicated, None, format!("{records} duplicated in {outputs}"));
+            // The feeds of a system often share an output.
+            let feed = if self.service.plan.feeds().len() > 1 {
+                format!(" of {}", flow.expectation.input)
+            } else {
+                String::new()
+            };
+            self.add(RemarkKind::Duplicated, None, format!("{records}{feed} duplicated in {outputs}"));
         }
         if let Some(key) = flow.split_keys.first() {
             let message = format!(

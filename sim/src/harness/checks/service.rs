@@ -135,8 +135,14 @@ fn without_violation(flow: &Flow, excused: u64, pending: u64) -> Check {
             input => format!("{input} has no committed record with an id"),
         })
     } else if flow.lacks_input {
-        let input = flow.expectation.input;
-        Check::NotJudged(format!("the service could not read all that {input} has without faults"))
+        Check::NotJudged(match flow.expectation.input {
+            input if input.topic().is_some() => {
+                format!("the service could not read all that {input} has without faults")
+            }
+            input => format!(
+                "{input} has other ids than without faults, so a result without an id cannot be compared"
+            ),
+        })
     } else if excused >= flow.records {
         Check::NotJudged("Kafka has broken a guarantee for every record".to_owned())
     } else if flow.arrived == 0 && flow.derived == 0 && flow.expectation.guarantee != Guarantee::Never {
@@ -262,7 +268,7 @@ impl ServiceVerdict {
         }
         if history.plan.is_system() {
             self.notes.push(format!(
-                "{} is not empty, but has no id of a feed. Base64, compression and a UUID in 16 bytes hide an id",
+                "{} is not empty, but has no id of a feed. Base64 and compression hide an id",
                 flow.outputs()
             ));
         } else {

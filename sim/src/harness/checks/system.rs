@@ -6,6 +6,7 @@ use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entrie
 use crate::harness::plan::ServicePlan;
 use serde::Serialize;
 use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::simulation::system::Caller;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Serialize)]
@@ -65,12 +66,14 @@ impl SystemVerdict {
         (self.check == Some(Check::Failed)).then(|| ServiceFailure::of_command(Kind::CheckFailed, failure))
     }
 
-    /// Quotes the feeds whose command has never succeeded, unless they are only expected to arrive nowhere.
+    /// Quotes the feeds whose command has never succeeded, unless their ids are expected to be refused.
     pub fn notes(&self, history: &ServiceHistory) -> Vec<String> {
         let mut notes = Vec::new();
         for (name, failure) in &history.observed.system.refusals {
             let has_accepted = self.feeds.iter().any(|feed| feed.name == name.text() && feed.accepted > 0);
-            if !has_accepted && !history.plan.must_never_arrive(Dataset::Calls(*name)) {
+            let mut exchanges = history.observed.system.exchanges.iter();
+            let is_refused = exchanges.any(|one| one.caller == Caller::Feed(*name) && one.has_reply);
+            if !has_accepted && !(is_refused && history.plan.must_never_arrive(Dataset::Calls(*name))) {
                 notes.push(format!("no id was accepted from {name}; for the last, {}", failure.message));
                 notes.extend(failure.output.iter().map(|line| format!("| {line}")));
             }

@@ -6,8 +6,8 @@ use super::account::{AFTERMATH, IN_FLIGHT};
 use super::wording::{Event, is_forced_expiry};
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::history::system::ServerExchange;
-use crate::harness::history::traffic::{About, Traffic};
-use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
+use crate::harness::history::traffic::{About, Followed, Traffic};
+use crate::harness::history::{ClusterHistory, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
 use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::incidents::{Incident, What};
@@ -40,6 +40,14 @@ fn ends<T>(mut all: Vec<T>) -> Vec<T> {
     all
 }
 
+/// Returns the requests with which a service has got the followed record, and has moved past it.
+fn reads(traffic: &Traffic) -> Vec<usize> {
+    let mut requests =
+        ends(traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_))));
+    requests.extend(traffic.passing_commit());
+    requests
+}
+
 fn has(ids: &[Box<str>], id: &str) -> bool {
     ids.iter().any(|own| **own == *id)
 }
@@ -68,16 +76,22 @@ impl<'a> Route<'a> {
 
     /// Returns the events of an id that does not stay in Kafka.
     pub fn events(&self, traffic: &Traffic) -> Vec<Event> {
-        let fetches = traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)));
-        let mut requests = [ends(fetches), ends(traffic.writes(self.id))].concat();
-        requests.extend(traffic.passing_commit());
-        requests.extend(requests.clone().into_iter().filter_map(|request| traffic.end_after(request)));
-        requests.sort_unstable();
-        requests.dedup();
-        let mut events: Vec<Event> =
-            requests.iter().map(|index| Event::of_exchange(*index, traffic, self.cluster)).collect();
-        let requests = requests.into_iter().map(|index| &traffic.exchanges[index]);
-        let mut touches: Vec<Touch> = requests.filter_map(|one| Some((one.at, one.instance?))).collect();
+        let mut events = Vec::new();
+        let mut touches = Vec::new();
+        let mut add = |mut requests: Vec<usize>, traffic: &Traffic| {
+            requests.extend(requests.clone().into_iter().filter_map(|request| traffic.end_after(request)));
+            requests.sort_unstable();
+            requests.dedup();
+            for index in requests {
+                let request = &traffic.exchanges[index];
+                events.push(Event::of_exchange(index, traffic, self.cluster));
+                touches.extend(request.instance.map(|instance| (request.at, instance)));
+            }
+        };
+        add([reads(traffic), ends(traffic.writes(self.id))].concat(), traffic);
+        if let Some(onward) = self.traffic_of_last_hop(traffic) {
+            add(reads(&onward), &onward);
+        }
         for exchange in self.shown_exchanges() {
             events.push(Event { at: exchange.at, actor: None, text: self.in_words(exchange) });
             let caller = if let Caller::Instance(caller) = exchange.caller { Some(caller) } else { None };
@@ -89,12 +103,33 @@ impl<'a> Route<'a> {
             .into_iter()
             .chain(self.faults_of_servers(&touches));
         for incident in incidents {
-            let event = Event::of_incident(incident, self.cluster);
+            let mut event = Event::of_incident(incident, self.cluster);
+            // A request is listed when it is sent, and an error is injected when it arrives. The cause must come first.
+            if let What::Refused { error, .. } = incident.what
+                && let Some(refused) = traffic
+                    .exchanges
+                    .iter()
+                    .rfind(|one| one.result == Some(Err(error)) && one.at <= incident.at)
+                && incident.at <= refused.at + IN_FLIGHT
+            {
+                event.at = Time(refused.at.0 - 1);
+            }
             if events.iter().all(|listed| (listed.at, &listed.text) != (event.at, &event.text)) {
                 events.push(event);
             }
         }
         events
+    }
+
+    /// Returns the traffic of the id's last record in a topic between the input and the outputs, if it has one.
+    fn traffic_of_last_hop(&self, traffic: &Traffic) -> Option<Traffic> {
+        let ends = self.finding.outputs.iter().copied().chain(self.finding.input.map(Position::dataset));
+        let ends: Vec<_> = ends.filter_map(Dataset::topic).collect();
+        let writes = traffic.writes(self.id).into_iter().map(|write| traffic.produced(write));
+        let mut between = writes.filter(|produced| !ends.contains(&produced.partition.topic));
+        let last = between.rfind(|produced| produced.base_offset.is_some())?;
+        let place = Some((last.partition, last.base_offset? + last.index));
+        self.cluster.recording.as_ref()?.traffic(&Followed { place, ..traffic.followed.clone() })
     }
 
     /// Says what did not happen.
@@ -113,7 +148,7 @@ impl<'a> Route<'a> {
         let sees_ids = self.service.observed.system.exchanges.iter().any(is_of_instance);
         let was_sent = self.exchanges.iter().any(|one| is_of_instance(one) && has(&one.sent, self.id));
         (outputs.is_empty() && sees_ids && !was_sent)
-            .then(|| "no request of a service to a server had it".to_owned())
+            .then(|| "Trial saw it in no request of a service to a server".to_owned())
     }
 
     /// Returns the exchanges without those that only repeat the previous one, as the statements of a transaction do.
@@ -135,14 +170,16 @@ impl<'a> Route<'a> {
         let ServerExchange { caller, server, callee, subject, .. } = exchange;
         let mut server = callee.map_or(server.to_string(), |callee| callee.to_string());
         if let Some(subject) = subject {
-            server += &format!(" ({subject})");
+            server += &format!(" ({})", subject.replace(self.id, "{id}"));
         }
         let is_sent = has(&exchange.sent, self.id);
         let is_received = has(&exchange.received, self.id);
         let outcome = match exchange.hit {
             Some(Hit::Exchange(fault)) => fault.to_string(),
             _ if !is_sent && is_received => return format!("{caller} gets it from {server}"),
-            _ if exchange.has_reply => format!("and gets {}", exchange.status.as_deref().unwrap_or("a reply")),
+            _ if exchange.has_reply => {
+                format!("and gets {}", exchange.status.as_deref().unwrap_or("a reply"))
+            }
             _ => "and gets no reply".to_owned(),
         };
         match (is_sent, is_received) {
@@ -205,17 +242,14 @@ impl<'a> Route<'a> {
         listed
     }
 
-    /// Returns the outages in the time of the touches, and the faults of exchanges without an id between them, such as
-    /// those with a registry.
+    /// Returns the outages in the time of the touches, and the faults between them at servers where the id was not
+    /// seen. It may be hidden, or a registry may have been needed for it.
     pub fn faults_of_servers(&self, touches: &[Touch]) -> Vec<&'a Incident> {
         let times = touches.iter().map(|(at, _)| *at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else { return Vec::new() };
         let is_toucher =
             |incident: &Incident| touches.iter().any(|(_, instance)| incident.instance == Some(*instance));
-        let never_has_ids = |server| {
-            let mut exchanges = self.service.observed.system.exchanges.iter();
-            !exchanges.any(|one| one.server == server && !(one.sent.is_empty() && one.received.is_empty()))
-        };
+        let has_seen_id = |server| self.exchanges.iter().any(|one| one.server == server);
         let mut listed = Vec::new();
         for incident in &self.cluster.incidents {
             match incident.what {
@@ -232,7 +266,7 @@ impl<'a> Route<'a> {
                 What::Disturbed { server, .. }
                     if is_toucher(incident)
                         && (first..=last).contains(&incident.at)
-                        && never_has_ids(server) =>
+                        && !has_seen_id(server) =>
                 {
                     listed.push(incident);
                 }

@@ -124,6 +124,8 @@ pub(crate) struct Produced {
     pub is_transactional: bool,
     /// The offset of the batch, if it was acknowledged.
     pub base_offset: Option<Offset>,
+    /// The number of records before the one with the id.
+    pub index: i64,
 }
 
 impl Traffic {

@@ -12,8 +12,8 @@ use simulator::simulation::client_timeouts::DEFAULT_SESSION;
 /// How long the output must be unchanged before a service that has finished its input counts as done.
 const SETTLE: Micros = Micros(3_000_000);
 
-/// The same for a system, in which a service may poll a table at intervals.
-const SETTLE_OF_SYSTEM: Micros = Micros(10_000_000);
+/// For a system, that time is at least this part of the time to catch up, because a service may poll at intervals.
+const SETTLE_OF_SYSTEM: u64 = 12;
 
 /// The crashes of one instance since the faults have stopped that explain why a service has not caught up.
 const CRASHES_AT_END: u32 = 3;
@@ -37,6 +37,8 @@ pub(super) struct CatchUp {
     has_failed_check: bool,
     /// The most ids that have had their output so far, and when that number was reached.
     arrived: (u64, Time),
+    /// The longest time without progress after which there was some.
+    longest_pause: Micros,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -71,6 +73,7 @@ impl CatchUp {
             patience: None,
             has_failed_check: false,
             arrived: (0, now),
+            longest_pause: Micros::ZERO,
         }
     }
 
@@ -85,6 +88,7 @@ impl CatchUp {
         let now = cluster.now();
         let progress = (cluster.progress(service), cluster.observations().reported.len());
         if progress != self.progress || situation.is_feeding || now < situation.faults_end {
+            self.longest_pause = self.longest_pause.max(self.quiet(now));
             self.progress = progress;
             self.progressed_at = now;
             self.patience = None;
@@ -119,7 +123,11 @@ impl CatchUp {
         if !matches!(self.patience(cluster), Patience::Limited(patience) if quiet >= patience) {
             return None;
         }
-        let settle = if service.is_system() { SETTLE_OF_SYSTEM } else { SETTLE };
+        let settle = if service.is_system() {
+            SETTLE.max(Micros(service.catch_up.0 / SETTLE_OF_SYSTEM))
+        } else {
+            SETTLE
+        };
         let has_just_crashed = kept_crashing(activity.incidents, now - settle, 1).is_some();
         if !activity.is_starting && !has_just_crashed {
             return Some(Ending::Done);
@@ -160,7 +168,17 @@ impl CatchUp {
         if arrived > self.arrived.0 {
             self.arrived = (arrived, self.progressed_at);
         }
-        *self.patience.insert(patience(&service, &flows, cluster.has_unreported_records()))
+        let mut patience = patience(&service, &flows, cluster.has_unreported_records());
+        // A service that polls may repeat its output in its next round, so the run outlasts the intervals seen so far.
+        if let (Patience::Limited(least), true) = (patience, service.plan.is_system()) {
+            let delays = flows.all.iter().filter_map(|flow| Some(flow.longest_delay.as_ref()?.0));
+            let interval = delays.fold(self.longest_pause, Micros::max) + SETTLE;
+            let catch_up = service.plan.catch_up.0;
+            patience = Patience::Limited(
+                least.max(interval.clamp(Micros(catch_up / SETTLE_OF_SYSTEM), Micros(catch_up / 2))),
+            );
+        }
+        *self.patience.insert(patience)
     }
 }
 
@@ -169,7 +187,7 @@ fn patience(service: &ServiceHistory, flows: &Flows, has_unreported_records: boo
     let usual = service.plan.patience;
     let committed_topics = &service.positions.committed_topics;
     let is_system = service.plan.is_system();
-    let mut patience = if is_system { SETTLE_OF_SYSTEM.min(usual) } else { Micros::ZERO };
+    let mut patience = Micros::ZERO;
     for flow in &flows.all {
         let is_lacking =
             |is_passed| flow.findings.iter().any(|one| one.breach.is_passed() == Some(is_passed));

@@ -149,9 +149,15 @@ impl<'a> Jobs<'a> {
 
     /// Returns a failure with what a job has printed. `predicate` follows the name of the job.
     pub fn failure(&self, job: &Job, predicate: &str, gateway: &Gateway<'_>) -> CommandFailure {
-        let log = job.role.log();
-        let lines = last_lines(&self.program.path_of(&log), job.log_start);
-        let output = lines.iter().map(|line| gateway.security.users.hidden_in(line).into_owned()).collect();
-        CommandFailure { message: format!("{} {predicate}", log.owner), output }
+        CommandFailure {
+            message: format!("{} {predicate}", job.role.log().owner),
+            output: self.output(job, gateway),
+        }
+    }
+
+    /// Returns the last lines that a job has printed.
+    pub fn output(&self, job: &Job, gateway: &Gateway<'_>) -> Vec<String> {
+        let lines = last_lines(&self.program.path_of(&job.role.log()), job.log_start);
+        lines.iter().map(|line| gateway.security.users.hidden_in(line).into_owned()).collect()
     }
 }

@@ -130,7 +130,8 @@ pub(super) fn command_of(
     command
 }
 
-#[cfg(all(test, unix))]
+#[cfg(unix)]
+#[cfg(test)]
 mod tests {
     use super::*;
 

@@ -216,7 +216,8 @@ impl Supervision {
     }
 
     fn add(&mut self, id: InstanceId, retires_at: Time) {
-        let earlier = self.instances.insert(id, Instance { state: State::Running, retires_at, last_restart: None });
+        let earlier =
+            self.instances.insert(id, Instance { state: State::Running, retires_at, last_restart: None });
         assert!(earlier.is_none(), "{id} is new or retired");
         self.decisions.push_back((id, Decision::Order(Order::Start)));
         self.update_due();
@@ -302,7 +303,8 @@ mod tests {
         let id = InstanceId { service: "api".parse().ok(), number: 1 };
         let mut supervision = Supervision::new(SERVICE);
         supervision.on_change(id, Change::Started, Time::ZERO);
-        let delays = [0, 1, 3, 7, 60].map(|second| supervision.back_off(id, RESTART_DELAY, Time(second * 1_000_000)));
+        let delays =
+            [0, 1, 3, 7, 60].map(|second| supervision.back_off(id, RESTART_DELAY, Time(second * 1_000_000)));
         assert_eq!(delays.map(Micros::millis), [1000, 2000, 4000, 4000, 1000]);
     }
 

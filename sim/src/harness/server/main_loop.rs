@@ -13,7 +13,7 @@ use super::options::{Event, Options, Stopped};
 use super::pace::{Lag, Pace};
 use crate::gateway::control::{Answer, Call, Caller};
 use crate::gateway::security::without_secret_settings;
-use crate::gateway::system::Passing;
+use crate::gateway::system::{Notice, Passing};
 use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
 use crate::harness::faults::{Injector, steps};
@@ -22,7 +22,7 @@ use crate::harness::history::{Ending, Fault};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
-use crate::harness::system::{Driver, Status};
+use crate::harness::system::{Driver, Proceeded, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time, Timestamp};
@@ -257,7 +257,10 @@ impl<'run, 'a> Server<'run, 'a> {
             return false;
         };
         match system.proceed(self.cluster, &self.shared.instances, &mut self.shared.gateway) {
-            Ok((events, ending)) => {
+            Ok(Proceeded { events, warnings, ending }) => {
+                for warning in warnings {
+                    self.warn(warning);
+                }
                 self.inputs
                     .extend(events.into_iter().map(|event| Input::Service(ServiceEvent::System(event))));
                 if let Some(ending) = ending {
@@ -391,8 +394,8 @@ impl<'run, 'a> Server<'run, 'a> {
             }
             Message::Closed { connection, refusal } => self.close(connection, refusal),
             Message::Control(call, caller) => self.on_call(call, caller),
-            Message::Passing(passing) => self.on_passing(passing),
-            Message::Stubbed(stubbed) => {
+            Message::System(Notice::Passing(passing)) => self.on_passing(passing),
+            Message::System(Notice::Stubbed(stubbed)) => {
                 let event = self
                     .system
                     .as_ref()
@@ -400,7 +403,7 @@ impl<'run, 'a> Server<'run, 'a> {
                     .stubbed(stubbed, &self.shared.gateway);
                 self.inputs.push_back(Input::Service(ServiceEvent::System(event)));
             }
-            Message::Warning(warning) => self.warn(warning),
+            Message::System(Notice::Warning(warning)) => self.warn(warning),
             Message::Process(process, event) if self.shared.instances.of_process(process).is_none() => {
                 self.system.as_mut().expect("only a system has other processes").on_process(process, &event);
             }

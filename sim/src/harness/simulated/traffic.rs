@@ -142,22 +142,25 @@ impl Collector<'_> {
             for batch in records.entries() {
                 let header = &batch.header;
                 let is_idempotent = header.magic >= 2 && header.producer_id >= 0;
-                let ids = batch
-                    .records()
-                    .map_while(Result::ok)
-                    .flat_map(|record| self.record_id.read_each(&record));
-                let ids: Vec<Box<str>> =
-                    ids.filter(|id| *id == followed.id || followed.others.contains(id)).collect();
-                for id in &ids {
+                let mut ids = Vec::new();
+                for (index, record) in (0..).zip(batch.records().map_while(Result::ok)) {
+                    let own = self.record_id.read_each(&record).into_iter();
+                    ids.extend(
+                        own.filter(|id| *id == followed.id || followed.others.contains(id))
+                            .map(|id| (id, index)),
+                    );
+                }
+                for (id, index) in &ids {
                     all.push(About::Produced(Produced {
                         id: id.clone(),
-                        is_repeated: ids.iter().filter(|other| *other == id).count() > 1,
+                        is_repeated: ids.iter().filter(|(other, _)| other == id).count() > 1,
                         partition: *partition,
                         crc: header.crc,
                         acks: produce.acks,
                         producer: is_idempotent.then_some(header.producer_id),
                         is_transactional: is_idempotent && header.attributes & TRANSACTIONAL != 0,
                         base_offset: None,
+                        index: *index,
                     }));
                 }
             }

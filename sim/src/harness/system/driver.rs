@@ -40,6 +40,15 @@ pub(crate) struct Status {
     pub is_probing: bool,
 }
 
+/// The result of one turn.
+pub(crate) struct Proceeded {
+    /// What the cluster must learn.
+    pub events: Vec<SystemEvent>,
+    pub warnings: Vec<String>,
+    /// How the run ends, if it cannot go on.
+    pub ending: Option<Ending>,
+}
+
 pub(crate) struct Driver<'a> {
     plan: ServicePlan,
     jobs: Jobs<'a>,
@@ -182,7 +191,7 @@ impl<'a> Driver<'a> {
         gateway.relay.decide(connection, fault, gateway.host);
     }
 
-    /// Does what is due. Returns what the cluster must learn, and how the run ends if it cannot go on.
+    /// Does what is due.
     ///
     /// # Errors
     /// If no shell can be started, or a temporary file cannot be used.
@@ -191,7 +200,7 @@ impl<'a> Driver<'a> {
         cluster: &dyn Cluster,
         instances: &Instances<'_>,
         gateway: &mut Gateway<'a>,
-    ) -> Result<(Vec<SystemEvent>, Option<Ending>), Problem> {
+    ) -> Result<Proceeded, Problem> {
         let mut turn = Turn {
             now: cluster.now(),
             plan: &self.plan,
@@ -199,15 +208,16 @@ impl<'a> Driver<'a> {
             gateway,
             jobs: &mut self.jobs,
             events: Vec::new(),
+            warnings: Vec::new(),
             due: Time::NEVER,
         };
-        let halt = self.parts.proceed(instances, &mut turn).err();
+        let ending = match self.parts.proceed(instances, &mut turn) {
+            Ok(()) => None,
+            Err(Halt::Ends(ending)) => Some(ending),
+            Err(Halt::Fails(problem)) => return Err(problem),
+        };
         self.due = turn.due;
-        match halt {
-            None => Ok((turn.events, None)),
-            Some(Halt::Ends(ending)) => Ok((turn.events, Some(ending))),
-            Some(Halt::Fails(problem)) => Err(problem),
-        }
+        Ok(Proceeded { events: turn.events, warnings: turn.warnings, ending })
     }
 
     /// Stops the servers gracefully if what they leave matters. In virtual time, nothing of a run stays otherwise.

@@ -10,5 +10,5 @@ mod readiness;
 mod servers;
 mod turn;
 
-pub(super) use driver::{Driver, Scope, Status, open_ports};
+pub(super) use driver::{Driver, Proceeded, Scope, Status, open_ports};
 pub(super) use probes::Probe;

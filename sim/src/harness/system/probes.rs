@@ -92,9 +92,9 @@ impl<'a> Probes<'a> {
                 return Ok(());
             };
             let Some(result) = turn.result(job) else { return Ok(()) };
-            self.job = None;
+            let job = self.job.take().expect("a job has ended");
             match (role, result) {
-                (Role::Store(store), Ok(())) => self.on_read(store, turn)?,
+                (Role::Store(store), Ok(())) => self.on_read(store, &job, turn)?,
                 (Role::Store(_), Err(_)) if self.probe == Probe::BeforeFeed => {}
                 (Role::Store(_), Err(failure)) => {
                     self.failed_attempts += 1;
@@ -127,7 +127,7 @@ impl<'a> Probes<'a> {
         turn.start(role, &redirected(script), values, limit)
     }
 
-    fn on_read(&mut self, store: PartName, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
+    fn on_read(&mut self, store: PartName, job: &Job, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
         let broken = |predicate: String| CommandFailure {
             message: format!("the store {store} {predicate}"),
             output: Vec::new(),
@@ -161,6 +161,12 @@ impl<'a> Probes<'a> {
             .into());
         }
         if self.last_lines.get(&store) != Some(&lines) {
+            // A pipeline succeeds although its first command has failed.
+            if let Some(error) = turn.jobs.output(job, turn.gateway).pop().filter(|_| lines.is_empty()) {
+                turn.warnings.push(format!(
+                    "the store {store} has succeeded without a line, but with this error: {error}"
+                ));
+            }
             self.last_lines.insert(store, lines.clone());
             turn.events.push(SystemEvent::Stored { store, lines });
         }

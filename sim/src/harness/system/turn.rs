@@ -37,6 +37,7 @@ pub(super) struct Turn<'turn, 'a> {
     pub jobs: &'turn mut Jobs<'a>,
     /// What the cluster must learn.
     pub events: Vec<SystemEvent>,
+    pub warnings: Vec<String>,
     /// When the next turn is needed, unless a job ends earlier.
     pub due: Time,
 }

@@ -11,6 +11,8 @@ mod services;
 mod signals;
 mod story;
 mod support;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod systems;
 mod verdicts;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod virtual_time;

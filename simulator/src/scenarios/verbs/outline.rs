@@ -1,7 +1,6 @@
 //! What a scenario knows of a system: the names of its parts, and the records that Trial writes.
 //!
-//! An outline has no command, no path and no port. So a scenario or a session that comes from somebody else can run
-//! nothing.
+//! An outline has no command, no path and no port. So a scenario or a session from another machine can run nothing.
 
 use super::expectation::{Dataset, Expectation, topic_named};
 use super::service::{HIGHEST_RATE, LONGEST_VALUE};

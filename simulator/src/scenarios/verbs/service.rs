@@ -438,6 +438,8 @@ impl Verb<Box<Service>> for verb::Service {
         if let Some(system) = &service.system {
             let listening = system.services.iter().filter(|service| service.listens);
             run.world.instances.listening = listening.map(|service| service.name).collect();
+            run.world.system.may_start_silently =
+                !run.world.instances.listening.is_empty() || service.fed().is_empty();
             run.world.system.order(SystemOrder::Prepare);
             run.then_check_until("the servers are ready".to_owned(), without_limit, |run| {
                 run.world.system.stage >= Stage::Prepared

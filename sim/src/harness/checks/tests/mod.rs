@@ -3,4 +3,5 @@
 mod correct;
 mod remarks;
 mod run;
+mod systems;
 mod wrong;

@@ -5,7 +5,8 @@ use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::history::audit::{Audit, LostRecord, Records, Transactions};
 use crate::harness::history::conduct::Work;
 use crate::harness::history::{
-    ClusterHistory, Ending, Entry, InKafka, Lane, Log, Observations, Position, Positions, Removal, ServiceHistory, State,
+    ClusterHistory, Ending, Entry, InKafka, Lane, Log, Observations, Position, Positions, Removal,
+    ServiceHistory, State,
 };
 use crate::harness::plan::{Role, ServicePlan, Strictness, WrittenFaults};
 use bytes::Bytes;
@@ -82,7 +83,8 @@ impl Run {
             strictness: Strictness::read(&[]).unwrap(),
             written_faults: WrittenFaults::None,
         };
-        let logs = ["orders", "invoices", "rejects"].map(|topic| (Dataset::Topic(Topic::new(topic)), Log::default()));
+        let logs = ["orders", "invoices", "rejects"]
+            .map(|topic| (Dataset::Topic(Topic::new(topic)), Log::default()));
         let mut observed = Observations { logs: logs.into(), ..Observations::default() };
         let received = Some((second(1), second(4)));
         let work = Work { is_member: true, received, has_produced: true, has_committed: true };
@@ -128,14 +130,21 @@ impl Run {
             let at = self.now;
             let (id, value) = record.split_once('=').unwrap_or((record, ""));
             let log = self.log(topic);
-            let offset = Offset(log.entries.iter().filter(|entry| entry.position.lane == Lane::Partition(partition)).count() as i64);
+            let offset = Offset(
+                log.entries.iter().filter(|entry| entry.position.lane == Lane::Partition(partition)).count()
+                    as i64,
+            );
             if state == State::Committed {
                 log.commits.push(log.entries.len());
             }
             log.entries.push(Entry {
                 id: Some(id.into()),
                 position: Position::of_record((partition, offset)),
-                in_kafka: Some(InKafka { batch: (offset, 0), replicated_at: at, timestamp: at.millis() as i64 }),
+                in_kafka: Some(InKafka {
+                    batch: (offset, 0),
+                    replicated_at: at,
+                    timestamp: at.millis() as i64,
+                }),
                 state,
                 at,
                 key: Some(Bytes::from(id.to_owned())),

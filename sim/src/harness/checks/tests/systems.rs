@@ -1,0 +1,178 @@
+//! Systems with the feeds `orders` (a topic) and `posts` (a command), the store `rows`, and a check.
+
+use super::run::{ALL, AT_LEAST_ONCE, INSTANCE, Run, second};
+use crate::harness::checks::failure::Kind;
+use crate::harness::history::system::CommandFailure;
+use crate::harness::history::{Ending, Entry, Lane, Log, Position, State};
+use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::verbs::outline::{FeedOutline, Outline};
+use simulator::simulation::incidents::What;
+use simulator::simulation::instances::Exit;
+use simulator::simulation::system::{Caller, Direction, ExchangeFault};
+use std::sync::Arc;
+
+fn posts() -> Dataset {
+    Dataset::Calls("posts".parse().unwrap())
+}
+
+fn rows() -> Dataset {
+    Dataset::Store("rows".parse().unwrap())
+}
+
+fn failure() -> CommandFailure {
+    CommandFailure { message: "it failed".to_owned(), output: Vec::new() }
+}
+
+/// Returns a run in which `posts` has had `a` and `b` accepted, and has failed for `c`.
+fn system(expectation: &str) -> Run {
+    let outline = Outline {
+        feeds: vec![FeedOutline { name: "posts".parse().unwrap(), rate: 1.0, records: None }],
+        stores: vec!["rows".parse().unwrap()],
+        ..Outline::default()
+    };
+    let mut run = Run::of(AT_LEAST_ONCE);
+    run.service.plan.expectations = vec![outline.resolve(expectation.parse().unwrap())];
+    run.observed().system.read.extend(&outline.stores);
+    run.observed().logs.insert(rows(), Log::default());
+    run.service.plan.system = Some(Arc::new(outline));
+    run.has(posts(), State::Committed, "a b").has(posts(), State::Unconfirmed, "c")
+}
+
+impl Run {
+    /// Appends a line or a call for each word. `+` joins the ids of one line.
+    fn has(mut self, dataset: Dataset, state: State, words: &str) -> Run {
+        let log = self.observed().logs.entry(dataset).or_default();
+        for word in words.split_whitespace() {
+            let position = Position { lane: Lane::Whole(dataset), rank: log.entries.len() as i64 };
+            for id in word.split('+').map(|id| Some(id.into())) {
+                let at = second(position.rank as u64);
+                log.entries.push(Entry {
+                    id,
+                    position,
+                    in_kafka: None,
+                    state,
+                    at,
+                    key: None,
+                    value: None,
+                    removed_early: None,
+                });
+            }
+        }
+        self
+    }
+
+    fn stores(self, lines: &str) -> Run {
+        self.has(rows(), State::Committed, lines)
+    }
+
+    fn checks(mut self, result: Option<Result<(), CommandFailure>>) -> Run {
+        Arc::make_mut(self.service.plan.system.as_mut().unwrap()).checked = true;
+        self.observed().system.check = result;
+        self
+    }
+
+    fn kinds(&self) -> Vec<Kind> {
+        self.verdict().failures.iter().map(|failure| failure.kind).collect()
+    }
+}
+
+#[test]
+fn a_correct_system_passes() {
+    let cases = [
+        ("stores each accepted id", system("posts:rows:exactly-once").stores("b a")),
+        ("also stores an id whose command has failed", system("posts:rows:exactly-once").stores("a b c")),
+        ("stores several ids in one line", system("orders:rows:exactly-once").stores("a+b c+d")),
+        ("keeps the order", system("orders:rows:in-order").stores("a c+b d a")),
+        ("announces each row", system("rows:invoices:at-least-once").stores("a b").writes("b a a")),
+        ("keeps a feed out of a store", system("posts:rows:never").stores("d")),
+        ("passes its check", system("posts:rows:at-least-once").stores("a b").checks(Some(Ok(())))),
+        (
+            "lacks a row whose record Kafka has lost on the way",
+            system("orders:rows:at-least-once").stores("a b c").loses("d", None),
+        ),
+    ];
+    for (name, mut run) in cases {
+        run.cluster.service = Some(run.service.clone());
+        assert_eq!(run.kinds(), [], "a system that {name}: {:?}", run.verdict().findings());
+    }
+}
+
+#[test]
+fn a_wrong_system_fails() {
+    let mut unread = system("posts:rows:never");
+    unread.observed().system.read.clear();
+    let mut refused = system("posts:rows:never");
+    refused.observed().logs.get_mut(&posts()).unwrap().entries.drain(..2);
+    let cases = [
+        ("loses an accepted id", system("posts:rows:at-least-once").stores("a c"), Kind::Lost),
+        ("books twice", system("orders:rows:exactly-once").stores("a b+c c d"), Kind::Duplicated),
+        (
+            "books an id twice whose command has failed",
+            system("posts:rows:exactly-once").stores("a b c c"),
+            Kind::Duplicated,
+        ),
+        ("stops for good", system("rows:invoices:at-least-once").stores("a b c d").writes("a"), Kind::Behind),
+        ("prints one line", system("posts:rows:exactly-once").stores("a+b"), Kind::NotJudged),
+        ("changes the order", system("orders:rows:in-order").stores("b a c d"), Kind::OutOfOrder),
+        (
+            "does not announce a row",
+            system("rows:invoices:at-least-once").stores("a b").writes("a"),
+            Kind::Lost,
+        ),
+        ("stores an id that it has refused", system("posts:rows:never").stores("c"), Kind::Forbidden),
+        (
+            "fails its check",
+            system("posts:rows:at-least-once").stores("a b").checks(Some(Err(failure()))),
+            Kind::CheckFailed,
+        ),
+        ("has nothing in its input", system("rows:invoices:never"), Kind::NotJudged),
+        ("has a feed whose command reaches nothing", refused, Kind::NotJudged),
+        ("has a store that was never read", unread, Kind::NotJudged),
+        (
+            "has lost its server",
+            system("orders:rows:at-least-once").ends(Ending::Broken(failure())),
+            Kind::NotJudged,
+        ),
+    ];
+    for (name, run, kind) in cases {
+        assert_eq!(run.kinds(), [kind], "a system that {name}: {:?}", run.verdict().findings());
+    }
+}
+
+#[test]
+fn a_topic_that_nobody_reads_is_no_backlog() {
+    let mut run = system("invoices:rows:at-least-once").writes("a b").stores("a");
+    assert_eq!(run.kinds(), [Kind::Behind]);
+    run.service.positions.unread.insert(kafka::ids::Topic::new("invoices"));
+    assert_eq!(run.kinds(), [Kind::Lost]);
+}
+
+#[test]
+fn a_check_alone_must_have_run() {
+    for (result, kinds) in [(Some(Ok(())), &[][..]), (None, &[Kind::NotJudged])] {
+        let mut run = system("posts:rows:never").checks(result);
+        run.service.plan.expectations.clear();
+        assert_eq!(run.kinds(), kinds);
+    }
+}
+
+#[test]
+fn a_feed_that_is_refused_until_the_end_and_an_exit_without_cause_are_remarks() {
+    let with_refusals = |count: usize| {
+        let mut run = system("posts:rows:at-least-once").stores("a b").fails_on("refused");
+        run.observed().system.refusals.insert("posts".parse().unwrap(), failure());
+        run.has(posts(), State::Unconfirmed, &"x ".repeat(count)).kinds().len()
+    };
+    assert_eq!([5, 40].map(with_refusals), [0, 1]);
+    let lost = What::Disturbed {
+        caller: Caller::Instance(INSTANCE),
+        server: "db".parse().unwrap(),
+        fault: ExchangeFault::Lose(Direction::Reply),
+    };
+    let run = || system("orders:rows:at-least-once").stores(ALL).fails_on("exit");
+    let exit = || What::Exited(Exit::Code(1));
+    assert_eq!(
+        [run().sees(8, lost).sees(9, exit()), run().sees(9, exit())].map(|run| run.kinds().len()),
+        [0, 1]
+    );
+}
