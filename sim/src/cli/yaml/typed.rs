@@ -17,7 +17,7 @@ const LONGEST_QUOTE: usize = 40;
 
 #[derive(Debug)]
 struct Mistake {
-    problem: Problem,
+    problem: Box<Problem>,
     /// The line of the innermost value that has the mistake.
     place: Option<Place>,
 }
@@ -32,7 +32,7 @@ impl std::error::Error for Mistake {}
 
 impl de::Error for Mistake {
     fn custom<T: fmt::Display>(what: T) -> Mistake {
-        Mistake { problem: Problem::new(what.to_string()), place: None }
+        Mistake { problem: Box::new(Problem::new(what.to_string())), place: None }
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Mistake {
@@ -47,7 +47,7 @@ impl de::Error for Mistake {
 
     fn unknown_field(key: &str, known: &'static [&'static str]) -> Mistake {
         let problem = Problem::new(format!("there is no key `{}` here", abbreviated(key, LONGEST_QUOTE)));
-        Mistake { problem: problem.near_or_list(key, known.iter().copied()), place: None }
+        Mistake { problem: Box::new(problem.near_or_list(key, known.iter().copied())), place: None }
     }
 
     fn missing_field(key: &'static str) -> Mistake {
@@ -61,7 +61,7 @@ impl Yaml {
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Problem> {
         T::deserialize(Reader(self)).map_err(|Mistake { mut problem, place }| {
             problem.what = format!("{}: {}", place.as_ref().unwrap_or(&self.place), problem.what);
-            problem
+            *problem
         })
     }
 

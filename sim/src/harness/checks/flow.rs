@@ -331,7 +331,8 @@ impl Flow {
     fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, service: &ServiceHistory) {
         // In a system, a marker that the input lacks is of another feed, or its command has failed in this run.
         let is_derived = |id: &str| {
-            !records.inputs.contains_key(id) && !(service.plan.is_system() && feed_of(id).is_some())
+            let is_marker = service.plan.is_system() && feed_of(id).is_some();
+            !is_marker && !records.inputs.contains_key(id)
         };
         // They may follow from any input, so they can be compared only if the service has had all of it.
         let has_all_input = records.count_inputs() == baseline.inputs

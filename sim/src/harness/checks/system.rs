@@ -73,7 +73,8 @@ impl SystemVerdict {
             let has_accepted = self.feeds.iter().any(|feed| feed.name == name.text() && feed.accepted > 0);
             let mut exchanges = history.observed.system.exchanges.iter();
             let is_refused = exchanges.any(|one| one.caller == Caller::Feed(*name) && one.has_reply);
-            if !has_accepted && !(is_refused && history.plan.must_never_arrive(Dataset::Calls(*name))) {
+            let is_expected = is_refused && history.plan.must_never_arrive(Dataset::Calls(*name));
+            if !has_accepted && !is_expected {
                 notes.push(format!("no id was accepted from {name}; for the last, {}", failure.message));
                 notes.extend(failure.output.iter().map(|line| format!("| {line}")));
             }
