@@ -27,7 +27,8 @@ const ACTIVITIES = {
 const GROUP_KEY = [
   ["", "∅ no running owner"],
   ["generations", "↻ rebalancing"],
-  ["members", "■ processing · … joining or revoking · ∞ a busy loop in poll · removed: no longer in the group, but still has partitions"],
+  ["activities", "■ processing · … joining or revoking · ∞ a busy loop in poll · removed: no longer in the group, but still has partitions"],
+  ["real-clients", "a real client is shown with the partitions that the coordinator has assigned to it"],
   ["lag", "lag: the records after the committed offset"],
 ];
 
@@ -38,6 +39,13 @@ const GROUP_KEY = [
  * @param {number} event
  */
 const isListed = (group, node, event) => after(group.state, event)?.members.some(([member]) => member === node) ?? true;
+
+/**
+ * Returns whether a member is a real client. The trace has only the coordinator's assignment for it, and no activity.
+ * @param {import("./run.js").Run} run
+ * @param {number} node
+ */
+const isRealClient = (run, node) => run.trace.nodes[node].kind === "process";
 
 /**
  * Returns the offset that the members have processed most often, and how often.
@@ -84,9 +92,11 @@ function ownerRows(context, group, members) {
   });
   const worst = new Set([...all].sort((one, other) => other.lag - one.lag).slice(0, GROUP_TRACKS));
   const rows = all.filter((one) => worst.has(one) || one.partition === context.partition).map(({ partition: { name }, committed, lag }) => {
-    const ownersAt = (/** @type {number} */ at) => members.filter(({ node, owns }) => after(owns, at)?.partitions.includes(name) && isListed(group, node, at));
+    const ownersAt = (/** @type {number} */ at) => members.filter(({ node, owns }) => after(owns, at)?.partitions.includes(name) && (isRealClient(run, node) || isListed(group, node, at)));
     const track = timeTrack(context, [group.state, ...members.map(({ owns }) => owns)], (at) => {
       const owners = ownersAt(at);
+      // A client that assigns partitions to itself commits offsets without ever joining the group.
+      if (members.length === 0) return { kind: "calm", prefix: "no known member ", label: "" };
       if (owners.length === 0) return { kind: "bad", prefix: "no running owner ", label: "∅" };
       if (owners.length > 1) return { kind: "bad", prefix: `${few(owners.map(({ node }) => run.name(node)))}: `, label: `${owners.length} owners` };
       const [, prefix = "", label = ""] = /^(.*?)(\d*)$/.exec(run.name(owners[0].node)) ?? [];
@@ -99,9 +109,24 @@ function ownerRows(context, group, members) {
   return [...rows, all.length > rows.length && h("small", {}, `and ${all.length - rows.length} more partitions, none with more lag`)];
 }
 
+/** @param {ViewContext} context @param {Members[0]} member */
+function realMemberRow(context, { node, owns }) {
+  const { run, event } = context;
+  const lookAt = (/** @type {number} */ at) => {
+    const status = run.status(node, at);
+    if (status !== "up") return stoppedLook(status);
+    const count = after(owns, at)?.partitions.length ?? 0;
+    if (count === 0) return { kind: "calm", prefix: "no partitions ", label: "" };
+    return { kind: "busy", prefix: "assigned partitions: ", label: String(count) };
+  };
+  const now = lookAt(event);
+  return trackRow(run.name(node), timeTrack(context, [owns, run.trace.nodes[node].life], lookAt), now.prefix + now.label);
+}
+
 /** @param {ViewContext} context @param {Group} group @param {Members[0]} member */
 function memberRow(context, group, { node, owns }) {
   const { run, event } = context;
+  if (isRealClient(run, node)) return realMemberRow(context, { node, owns });
   const { activity = [], failed_commits: failures = [] } = run.trace.consumers.find((consumer) => consumer.node === node) ?? {};
   const lookAt = (/** @type {number} */ at) => {
     const [status, doing] = [run.status(node, at), after(activity, at)];
@@ -124,10 +149,17 @@ export function groupView(context) {
   const coordinator = after(group.state, event)?.coordinator;
   const isPolling = (/** @type {Members[0]} */ { node }) => Number(after(run.trace.consumers.find((consumer) => consumer.node === node)?.activity ?? [], event) === "polling");
   const shown = new Set([...members].sort((one, other) => isPolling(one) - isPolling(other)).slice(0, GROUP_TRACKS));
+  const real = members.filter(({ node }) => isRealClient(run, node));
+  const hasActivities = real.length < members.length;
+  const isInKey = (/** @type {string} */ part) => {
+    if (part === "activities") return hasActivities && draws("members");
+    if (part === "real-clients") return real.length > 0;
+    return !part || draws(part);
+  };
   return [
     h("section", {}, h("h2", {}, `Group ${group.name}`, coordinator !== undefined && draws("coordinator") && h("small", {}, ` coordinator: ${run.name(coordinator)}`)), trackAxis(context), draws("generations") && generationRow(context, group)),
     h("section", {}, h("h2", {}, "Owner of each partition"), ...ownerRows(context, group, members)),
-    draws("members") && h("section", {}, h("h2", {}, "What each member is doing"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(context, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
-    h("p", { class: "key" }, GROUP_KEY.filter(([part]) => !part || draws(part)).map(([, text]) => text).join(" · ")),
+    draws("members") && members.length > 0 && h("section", {}, h("h2", {}, hasActivities ? "What each member is doing" : "Members"), ...members.filter((member) => shown.has(member)).map((member) => memberRow(context, group, member)), members.length > shown.size && h("small", {}, `and ${members.length - shown.size} more members`)),
+    h("p", { class: "key" }, GROUP_KEY.filter(([part]) => isInKey(part)).map(([, text]) => text).join(" · ")),
   ];
 }

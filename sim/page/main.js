@@ -12,7 +12,8 @@ import { countdowns } from "./countdowns.js";
 import { alerts } from "./alerts.js";
 import { Diagram } from "./cluster.js";
 import { journey } from "./journey.js";
-import { focusOf, VIEWS } from "./subjects.js";
+import { FailureDiagram } from "./failure.js";
+import { CLUSTER_VIEW, FAILURE_VIEW, focusOf, VIEWS } from "./subjects.js";
 import { Player } from "./player.js";
 import { Hands } from "./hands.js";
 import { Filter } from "./filter.js";
@@ -44,7 +45,7 @@ export class Page {
     /** Whether this is a hands-on session, which hides the future and goes on when the run ends. */
     this.isLive = typeof trace.hands_on?.at_us === "number";
     /** @type {Choices} */
-    this.choices = { ...focusOf(trace), story: !this.isLive, metrics: false, allMetrics: false, ...previous?.choices, slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other && !trace.hands_on), record: null };
+    this.choices = { ...focusOf(trace), story: !this.isLive && !trace.failure, metrics: false, allMetrics: false, ...previous?.choices, slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other && !trace.hands_on), record: null };
     this.questions = this.all.filter(({ storyLine }) => storyLine?.kind === "asks" && !this.isLive);
     /** The questions that were answered or skipped. @type {Set<Row>} */
     this.answered = new Set();
@@ -62,6 +63,7 @@ export class Page {
     /** @type {Hands | null} */
     this.hands = trace.hands_on ? new Hands(this) : null;
     this.diagram = new Diagram(this.run, this.hands !== null);
+    this.failure = trace.failure ? new FailureDiagram(trace.failure, ({ event, at }) => this.goToEvent(event, at)) : null;
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
     /** One overview per run, all on the same time scale. */
@@ -74,7 +76,7 @@ export class Page {
     this.status = h("div", { class: trace.timers.length > 1 ? "status with-timers" : "status" });
     this.panels = h("div", { class: "panels" });
     // In a hands-on session, countdowns are below the diagram, so that they do not move what the user aims at.
-    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.panels);
+    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.panels);
     this.clock = h("span", { class: "clock" });
     this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected moment", oninput: () => (this.isLive ? this.moveTo(this.run.times[0] + Number(this.slider.value) * 1e5) : this.go(this.rows[Math.min(Number(this.slider.value), this.rows.length - 1)])) });
     this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
@@ -206,6 +208,7 @@ export class Page {
     this.player.pause();
     this.reveal(row);
     if (this.keyMoment) Object.assign(this.choices, focusOf(this.run.trace));
+    if (this.failure) this.choices.story = false;
     this.select(row, event, micros);
   }
 
@@ -238,8 +241,23 @@ export class Page {
     this.select(row);
   }
 
+  /**
+   * Stops the player, and selects an event, which need not have a row.
+   * @param {number} event
+   * @param {number} micros
+   */
+  goToEvent(event, micros = this.run.times[event]) {
+    this.player.pause();
+    this.select(this.nearest(event), event, micros);
+  }
+
   /** @param {number} by */
   step(by) {
+    // Without the story, the rows of the sequence diagram are the only ones that the reader sees.
+    if (this.choices.view === FAILURE_VIEW.name && !this.choices.story && Number.isFinite(by)) {
+      this.failure?.step(by);
+      return;
+    }
     // While the story is hidden, there is no field for a guess.
     if (by === 1 && this.now === this.question && !this.choices.story) {
       this.answer(this.now);
@@ -286,13 +304,20 @@ export class Page {
     this.show();
   }
 
+  /** Selects a view. The sequence diagram needs the story's room for the service's output. @param {string} view */
+  chooseView(view) {
+    if (view === FAILURE_VIEW.name) this.choose({ view, story: false });
+    else if (this.choices.view === FAILURE_VIEW.name) this.choose({ view, story: true });
+    else this.choose({ view });
+  }
+
   /** Performs the action that an element names in `data-do`, with the argument in `data-value`. @param {Element} element */
   act(element) {
     const { choices, filter, hands, slides } = this;
     const value = element.getAttribute("data-value") ?? "";
     /** @type {Record<string, () => void>} */
     const actions = {
-      view: () => this.choose({ view: value }),
+      view: () => this.chooseView(value),
       partition: () => this.choose({ partition: value }),
       story: () => this.choose({ story: choices.slides || !choices.story, slides: false }),
       slides: () => {
@@ -307,10 +332,7 @@ export class Page {
         this.panels.querySelector(".journey")?.scrollIntoView({ block: "nearest" });
       },
       line: () => this.go(this.all.find(({ place }) => place === Number(value))),
-      event: () => {
-        this.player.pause();
-        this.select(this.nearest(Number(value)), Number(value), this.run.times[Number(value)]);
-      },
+      event: () => this.goToEvent(Number(value)),
       link: () => hands?.toggleLink(value.split(":").map(Number)),
       node: () => {
         if (hands) hands.offer(Number(value), element);
@@ -382,8 +404,12 @@ export class Page {
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
       h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);
-    this.diagram.element.hidden = view !== VIEWS[0];
-    if (view === VIEWS[0]) this.diagram.show(context, event === now.event ? now.arrow : null);
+    this.diagram.element.hidden = view !== CLUSTER_VIEW;
+    if (view === CLUSTER_VIEW) this.diagram.show(context, event === now.event ? now.arrow : null);
+    if (this.failure) {
+      this.failure.element.hidden = view !== FAILURE_VIEW;
+      this.failure.show(this.micros);
+    }
     this.state.dataset["event"] = String(event);
     for (const overview of this.overviews) {
       const at = (/** @type {number} */ own) => (overview.run === run ? own : overview.run.eventAt(run.times[own]));

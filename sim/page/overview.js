@@ -65,6 +65,8 @@ export class Overview {
       ...trace.faults.map((fault) => mark(fault.event, fault.mends ? "healed" : "fault", fault.mends ? "△" : "▼", run.says(fault))),
       ...violated.map(({ event, text }) => mark(event, "violated", "✕", `violated: ${text.split("\n")[0]}`)),
     ];
+    const point = trace.picture?.point;
+    if (trace.failure && point) this.marks.push(mark(run.eventAt(point.time_us), "violated", "✕", trace.failure.headline));
     const bars = shown.map(({ partition, own }) => h("div", { class: "bar" }, ...own.map((stretch, index) => this.stretch(partition, stretch, own[index + 1]?.from ?? run.last))));
     const track = h("div", { class: "track" }, h("div", { class: "marks" }, ...this.marks), ...bars, this.veil, this.cursor);
     track.addEventListener("click", (event) => {

@@ -24,6 +24,10 @@
 /** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
 /** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
 /** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */
+/** @typedef {{ at: number, event: number, kind: "request", from: number, to: number, label: string, outcome: "ok" | "error" | "unanswered", answer: string | null, tag?: string | null, is_mistake?: boolean, text: string }} FailureRequest */
+/** @typedef {{ at: number, event: number, kind: "fault" | "note", lane: number | null, is_mistake?: boolean, text: string }} FailureMark */
+/** @typedef {FailureRequest | FailureMark} FailureRow */
+/** Why a run of `trial test` failed. Times are in microseconds. @typedef {{ headline: string, record: string | null, lanes: { name: string, kind: string }[], rows: FailureRow[], remark: string | null, mistake: string | null, output: { at: number, lane: number, text: string }[] }} Failure */
 /**
  * What a view shows.
  * @typedef {object} ViewContext
@@ -72,6 +76,7 @@
  * @property {{ point: { view: string, partition: string | null, time_us: number, remarks: number } | null, introduced: [part: string, remarks: number][] }} [picture]
  * @property {{ at_us: number | null }} [hands_on] added by the playground: the time from which a hands-on session plays
  * @property {{ lesson: number, lessons: number, previous: string, next: string, contents: string, playground: string }} [tour] added by the site: a lesson's number and links
+ * @property {Failure} [failure] only in the session of a failed `trial test`
  * @property {Trace} [beside] a second run
  * @property {{ verdict: string, in_full: string, is_broken: boolean, clients: string, audit: [string, string, string, string][] } | null} end
  */

@@ -19,9 +19,16 @@ import { loadView } from "./load.js";
  * @property {(violation: Trace["violations"][0]) => boolean} [explains] whether the view explains a violation
  */
 
+// The page keeps the diagrams of these two views between moments, so `render` does not return them.
+/** @type {View} */
+export const FAILURE_VIEW = { name: "Failure", render: () => [], exists: ({ failure }) => Boolean(failure) };
+/** @type {View} */
+export const CLUSTER_VIEW = { name: "Cluster", render: clusterView, exists: () => true };
+
 /** @type {View[]} */
 export const VIEWS = [
-  { name: "Cluster", render: clusterView, exists: () => true },
+  FAILURE_VIEW,
+  CLUSTER_VIEW,
   { name: "Groups", render: groupView, exists: ({ groups }) => groups.length > 0, explains: ({ scope }) => scope === "groups" },
   { name: "Shares", render: shareView, exists: ({ shares }) => shares.length > 0, explains: ({ property }) => property.startsWith("share-") },
   { name: "Transactions", render: transactionView, exists: ({ transactions }) => transactions.length > 0, explains: ({ scope }) => scope === "transactions" },
@@ -47,7 +54,8 @@ function subjectOf({ load, metrics, partitions, transactions, groups, shares, qu
 }
 
 /**
- * Returns what a run is about: what its `show` step names, the subject of its first violation, or what happens most.
+ * Returns what a run is about: the failure of its test, what its `show` step names, the subject of its first violation,
+ * or what happens most.
  * @param {Trace} trace
  */
 export function focusOf(trace) {
@@ -59,7 +67,7 @@ export function focusOf(trace) {
   const lines = grouped(story, ({ fact }) => fact?.partition);
   const weight = (/** @type {Trace["partitions"][0]} */ { name, agreed, batches }) => (lines.get(name)?.length ?? 0) + 5 * agreed.length + (batches?.length ? 10 : 0);
   return {
-    view: (named ?? explaining)?.name ?? subjectOf(trace),
+    view: trace.failure ? FAILURE_VIEW.name : ((named ?? explaining)?.name ?? subjectOf(trace)),
     partition: point?.partition ?? violated ?? [...partitions].sort((one, other) => weight(other) - weight(one))[0]?.name ?? "",
     group: [...groups].sort((one, other) => other.state.length - one.state.length)[0]?.name ?? "",
   };

@@ -5,6 +5,7 @@
 
 use super::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use super::add_partitions_to_txn::AddPartitionsToTxnResponse;
+use super::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use super::end_txn::EndTxnResponse;
 use super::error_codes::{ErrorCodes, ErrorField};
 use super::fetch::{FetchRequest, FetchResponse, FetchedPartition};
@@ -16,7 +17,11 @@ use super::leave_group::LeaveGroupResponse;
 use super::list_offsets::ListOffsetsResponse;
 use super::offset_commit::OffsetCommitResponse;
 use super::offset_fetch::OffsetFetchResponse;
+use super::offsets_for_leader_epoch::OffsetsForLeaderEpochResponse;
 use super::produce::{Acks, ProduceOutcome, ProduceResponse};
+use super::share_acknowledge::ShareAcknowledgeResponse;
+use super::share_fetch::ShareFetchResponse;
+use super::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use super::sync_group::SyncGroupResponse;
 use super::txn_offset_commit::TxnOffsetCommitResponse;
 use super::{ApiKey, Request, Response};
@@ -41,6 +46,11 @@ pub const REFUSABLE: &[ApiKey] = &[
     ApiKey::AddOffsetsToTxn,
     ApiKey::TxnOffsetCommit,
     ApiKey::EndTxn,
+    ApiKey::OffsetsForLeaderEpoch,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
 ];
 
 /// The first version of OffsetFetch that has an error for the whole group.
@@ -59,6 +69,7 @@ impl Request {
             Request::TxnOffsetCommit(it) => it.partitions.iter().map(|one| one.partition).collect(),
             Request::OffsetFetch(it) => it.partitions.clone().unwrap_or_default(),
             Request::AddPartitionsToTxn(it) => it.partitions.clone(),
+            Request::OffsetsForLeaderEpoch(it) => it.partitions.iter().map(|one| one.partition).collect(),
             _ => self.as_fetch().iter().flat_map(|it| &it.partitions).map(|one| one.partition).collect(),
         }
     }
@@ -74,23 +85,15 @@ impl Request {
         let error = Some(closest);
         let listed = self.listed_partitions().into_iter();
         let each_with_error = || listed.clone().map(|partition| (partition, error)).collect();
+        let share_session = || ShareAcknowledgeResponse { error: Some(code), ..Default::default() };
         let response: Response = match self {
-            Request::Produce(produce) if produce.acks != Acks::None => {
-                let refused = |partition| ProduceOutcome {
-                    partition,
-                    result: Err(closest),
-                    log_append_time: None,
-                    log_start_offset: None,
-                    current_leader: None,
-                };
-                ProduceResponse {
-                    partitions: listed.map(refused).collect(),
-                    throttle_time: Micros::ZERO,
-                    codes: ErrorCodes::NONE,
-                    unmet: Vec::new(),
-                }
-                .into()
+            Request::Produce(produce) if produce.acks != Acks::None => ProduceResponse {
+                partitions: listed.map(|partition| refused_write(partition, closest)).collect(),
+                throttle_time: Micros::ZERO,
+                codes: ErrorCodes::NONE,
+                unmet: Vec::new(),
             }
+            .into(),
             Request::Fetch(_) | Request::CompleteFetch(_) => refused_fetch(self.as_fetch()?, closest)?.into(),
             Request::ListOffsets(_) => ListOffsetsResponse {
                 partitions: listed.map(|partition| (partition, Err(closest))).collect(),
@@ -118,18 +121,44 @@ impl Request {
             Request::AddOffsetsToTxn(_) => AddOffsetsToTxnResponse { error }.into(),
             Request::TxnOffsetCommit(_) => TxnOffsetCommitResponse { partitions: each_with_error() }.into(),
             Request::EndTxn(_) => EndTxnResponse { result: Err(closest) }.into(),
+            Request::OffsetsForLeaderEpoch(_) => OffsetsForLeaderEpochResponse {
+                partitions: listed.map(|partition| (partition, Err(closest))).collect(),
+            }
+            .into(),
+            // The error fields of these responses can hold every code.
+            Request::ConsumerGroupHeartbeat(_) => {
+                return Some(ConsumerGroupHeartbeatResponse::refused(code).into());
+            }
+            Request::ShareGroupHeartbeat(_) => {
+                return Some(
+                    ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into(),
+                );
+            }
+            Request::ShareFetch(_) => {
+                return Some(
+                    ShareFetchResponse { session: Box::new(share_session()), fetched: [].into() }.into(),
+                );
+            }
+            Request::ShareAcknowledge(_) => return Some(share_session().into()),
             _ => return None,
         };
         Some(Response::with_codes(response, codes))
     }
 }
 
-/// Returns a Fetch response with `error`. It has no session id, so the consumer starts a new fetch session.
-fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchResponse> {
-    let is_of_session =
-        matches!(error, KafkaError::FetchSessionIdNotFound | KafkaError::InvalidFetchSessionEpoch);
-    let refused = request.partitions.iter().filter(|_| !is_of_session).map(|one| FetchedPartition {
-        partition: one.partition,
+pub(super) fn refused_write(partition: TopicPartition, error: KafkaError) -> ProduceOutcome {
+    ProduceOutcome {
+        partition,
+        result: Err(error),
+        log_append_time: None,
+        log_start_offset: None,
+        current_leader: None,
+    }
+}
+
+pub(super) fn refused_read(partition: TopicPartition, error: KafkaError) -> FetchedPartition {
+    FetchedPartition {
+        partition,
         error: Some(error),
         high_watermark: Offset(-1),
         last_stable_offset: None,
@@ -140,7 +169,15 @@ fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchRespo
         current_leader: None,
         snapshot: None,
         records: Vec::new(),
-    });
+    }
+}
+
+/// Returns a Fetch response with `error`. It has no session id, so the consumer starts a new fetch session.
+fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchResponse> {
+    let is_of_session =
+        matches!(error, KafkaError::FetchSessionIdNotFound | KafkaError::InvalidFetchSessionEpoch);
+    let refused =
+        request.partitions.iter().filter(|_| !is_of_session).map(|one| refused_read(one.partition, error));
     let response = FetchResponse {
         error: is_of_session.then_some(error),
         session: 0,
@@ -192,6 +229,13 @@ impl Response {
             Response::AddOffsetsToTxn(it) => whole(it.error),
             Response::TxnOffsetCommit(it) => parts(&it.partitions),
             Response::EndTxn(it) => whole(it.result.err()),
+            Response::OffsetsForLeaderEpoch(it) => {
+                it.partitions.iter().find_map(|(partition, result)| part(*partition, result.err()))
+            }
+            Response::ConsumerGroupHeartbeat(it) => it.error,
+            Response::ShareGroupHeartbeat(it) => it.0.error,
+            Response::ShareFetch(it) => it.session.error,
+            Response::ShareAcknowledge(it) => it.error,
             _ => None,
         }
     }

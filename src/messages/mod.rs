@@ -109,6 +109,8 @@ pub mod offset_commit;
 pub mod offset_delete;
 pub mod offset_fetch;
 pub mod offsets_for_leader_epoch;
+#[doc(hidden)]
+pub mod partition_errors;
 pub mod produce;
 pub mod remove_raft_voter;
 #[doc(hidden)]

@@ -6,7 +6,6 @@ use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsResponse;
 use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsResponse;
 use crate::messages::api_error::ApiError;
 use crate::messages::consumer_group_describe::ConsumerGroupDescribeResponse;
-use crate::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use crate::messages::delete_groups::DeleteGroupsResponse;
 use crate::messages::delete_share_group_offsets::DeleteShareGroupOffsetsResponse;
 use crate::messages::describe_acls::DescribeAclsResponse;
@@ -20,11 +19,7 @@ use crate::messages::describe_user_scram_credentials::DescribeUserScramCredentia
 use crate::messages::list_config_resources::ListConfigResourcesResponse;
 use crate::messages::list_groups::ListGroupsResponse;
 use crate::messages::offset_delete::OffsetDeleteResponse;
-use crate::messages::offsets_for_leader_epoch::OffsetsForLeaderEpochResponse;
-use crate::messages::share_acknowledge::ShareAcknowledgeResponse;
-use crate::messages::share_fetch::ShareFetchResponse;
 use crate::messages::share_group_describe::ShareGroupDescribeResponse;
-use crate::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersResponse};
 use crate::messages::{Request, Response, Route, share_state};
 
@@ -47,16 +42,10 @@ pub(super) fn operator_error(code: ErrorCode) -> OperatorError {
 pub(super) fn refusal(request: &Request, version: i16, code: ErrorCode) -> Option<Response> {
     let (api, error, value) = (request.api(), Some(code), code.for_client());
     let refused = operator_error(code);
-    let session = || ShareAcknowledgeResponse { error, ..Default::default() };
     Some(match request {
         _ if matches!(api.route(), Route::ControllerAdmin | Route::RaftAdmin) => {
             api.refused(refused.error, &refused.message)
         }
-        Request::OffsetsForLeaderEpoch(it) => {
-            let partitions = it.partitions.iter().map(|one| (one.partition, Err(value))).collect();
-            OffsetsForLeaderEpochResponse { partitions }.into()
-        }
-        Request::ConsumerGroupHeartbeat(_) => ConsumerGroupHeartbeatResponse::refused(code).into(),
         Request::DescribeGroups(_) => DescribeGroupsResponse { error, ..Default::default() }.into(),
         Request::ConsumerGroupDescribe(_) => {
             ConsumerGroupDescribeResponse { error: code, is_classic: false, group: None }.into()
@@ -66,13 +55,6 @@ pub(super) fn refusal(request: &Request, version: i16, code: ErrorCode) -> Optio
         Request::OffsetDelete(_) => OffsetDeleteResponse { error, partitions: Vec::new() }.into(),
         Request::DescribeGroupConfigs(_) => DescribeConfigsResponse { results: vec![Err(refused)] }.into(),
 
-        Request::ShareGroupHeartbeat(_) => {
-            ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into()
-        }
-        Request::ShareFetch(_) => {
-            ShareFetchResponse { session: Box::new(session()), fetched: [].into() }.into()
-        }
-        Request::ShareAcknowledge(_) => session().into(),
         Request::ShareGroupDescribe(_) => ShareGroupDescribeResponse { group: Err(code) }.into(),
         Request::DescribeShareGroupOffsets(_) => {
             DescribeShareGroupOffsetsResponse { partitions: Err(code) }.into()

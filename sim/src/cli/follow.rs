@@ -5,6 +5,7 @@ use super::args::Format;
 use super::one_run::{OneRun, json_of_run, last_line};
 use super::out::Out;
 use super::run::identity;
+use super::session::Session;
 use crate::tools::follow::{Event, trace};
 use clap::Args;
 use serde_json::json;
@@ -18,6 +19,9 @@ use simulator::scenarios::problem::Problem;
   trial follow truncation/high-watermark m2 --era 0.11.0
   trial follow truncation/high-watermark orders-0@1 --format json
 
+To follow a record through a session of `trial test`, by its id:
+    $ trial follow found/billing-3.session order-12
+
 `follow` prints a line for each event: the send, each Produce request, the append, commit and flush on each replica, \
 the acknowledgement, each read, and the record's deletion. It ends with where the record is at the end of the run.
 Exit codes: 0 the record is traced (even if it is lost), 2 bad input, such as a record that the run does not have.")]
@@ -26,9 +30,12 @@ pub struct Follow {
     #[command(flatten)]
     pub run: OneRun,
     /// The record to trace: its value in the scenario (such as `m2`), or `tombstone(KEY)`. If Trial generated the
-    /// value, give PARTITION@OFFSET, as in `orders-0@17`.
+    /// value, give PARTITION@OFFSET, as in `orders-0@17`. In a session file, give its id.
     #[arg(value_name = "RECORD")]
     pub record: String,
+    /// For a session file with resets: the number of the cluster, from 1 [default: the first that fails, or the last].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = super::options::cluster)]
+    pub cluster: Option<u64>,
     /// The output format: text, or one JSON object.
     #[arg(long, default_value = "text")]
     pub format: Format,
@@ -36,6 +43,17 @@ pub struct Follow {
 
 /// Runs `trial follow`.
 pub fn follow(arguments: &Follow, out: &mut Out) -> Result<Outcome, Problem> {
+    let OneRun { file, which, overrides, settings } = &arguments.run;
+    let others = [
+        ("--era", which.era.is_some()),
+        ("--seed", which.seed.is_some()),
+        ("--rule", !overrides.rule.is_empty()),
+        ("--set", !settings.set.is_empty()),
+    ];
+    if let Some(session) = Session::open(&[file.to_string_lossy().into_owned()], arguments.cluster, &others)?
+    {
+        return session.follow(&arguments.record, arguments.format, out);
+    }
     let (ready, era, seed) = arguments.run.read(out)?;
     let (result, trace) = trace(&ready, &era, seed, &arguments.record)?;
     if arguments.format == Format::Json {

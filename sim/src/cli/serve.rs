@@ -26,6 +26,7 @@ use simulator::scenarios::run::seed_of;
 use simulator::scenarios::step::Service;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::simulation::instances::MOST_INSTANCES;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -170,8 +171,9 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
     let service = ServicePlan::of(&ready);
     let has_command = !arguments.command.is_empty();
     let profile = arguments.chaos.unwrap_or(Profile::None);
-    let chaos = Chaos { profile, without: arguments.without.iter().copied().collect() };
-    out.warnings(chaos.warning().as_slice());
+    let chaos =
+        Chaos { profile, with: BTreeSet::new(), without: arguments.without.iter().copied().collect() };
+    out.warnings(&chaos.warnings(false));
     let faults = Generator::new(&chaos, &setup, &ready, Clock::Real)?;
     let repeat = faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
     let mut registry = Registry::default();

@@ -1,4 +1,4 @@
-//! `trial replay`, `view`, `why` and `shrink` for a session file, which `trial serve --record` has written.
+//! `trial replay`, `view`, `follow`, `why` and `shrink` for a session file of `trial test` or `trial serve --record`.
 
 use super::Outcome;
 use super::args::{Failing, Format, Replay, Shrink, Why};
@@ -6,7 +6,7 @@ use super::disks::Disks;
 use super::out::Out;
 use crate::harness::checks::Verdict;
 use crate::harness::checks::failure::ServiceFailure;
-use crate::harness::explain::Explanation;
+use crate::harness::explain::{Explanation, Life};
 use crate::harness::history::ClusterHistory;
 use crate::harness::simulated::failure::SessionFailure;
 use crate::harness::simulated::file::{Ending, Recorded, SessionFile, is_session};
@@ -152,8 +152,36 @@ impl Session {
     }
 
     /// Replays the cluster that `trial view` shows.
-    pub fn to_view(&self, out: &Out) -> Result<Snapshot, Problem> {
-        Ok(self.replay_one(None, &World::keep_moments, &mut |_, _| (), out)?.1)
+    pub fn to_view(&self, out: &Out) -> Result<(&Journal, Snapshot), Problem> {
+        let (cluster, snapshot) = self.replay_one(None, &World::keep_moments, &mut |_, _| (), out)?;
+        Ok((&cluster.journal, snapshot))
+    }
+
+    /// Runs `trial follow`.
+    pub fn follow(&self, id: &str, format: Format, out: &mut Out) -> Result<Outcome, Problem> {
+        let name = self.path.display();
+        let (Recorded { journal, .. }, snapshot) = self.replay_one(None, &|_| (), &mut |_, _| (), out)?;
+        let Some(record_id) = &journal.setup.record_id else {
+            let problem = Problem::new(format!("{name} does not say where records have their id"));
+            return Err(problem.help("record the session with `--record-id`"));
+        };
+        let history = ClusterHistory { recording: Some(Box::new(journal.clone())), ..snapshot.history() };
+        let Some(Life { explanation, places }) = Life::of(id, &history) else {
+            let problem = Problem::new(format!("no record of {name} has the id `{id}`"));
+            return Err(problem.help(format!("give the id that a record has in its {record_id}")));
+        };
+        if format == Format::Json {
+            let fields = json!({ "record": id, "events": explanation.events, "places": places });
+            out.line(&harmless(&super::one_run::json_of_run(&snapshot.ready, &snapshot.result, fields)));
+            return Ok(Outcome::AsExpected);
+        }
+        out.line(&harmless(&format!("record {id}")));
+        for line in explanation.lines() {
+            out.line(&format!("  {}", harmless(&line)));
+        }
+        let places = if places.is_empty() { "never acknowledged".to_owned() } else { places.join("; ") };
+        out.line(&harmless(&format!("at the end: {places}")));
+        Ok(Outcome::AsExpected)
     }
 
     /// Replays the cluster that `trial shrink` or `trial why` examines, and returns it with its failure.

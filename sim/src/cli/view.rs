@@ -5,6 +5,7 @@ use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::replay::from_line;
 use super::session::Session;
+use crate::harness::simulated::story;
 use crate::tools::recording::compare::play_kept;
 use crate::tools::recording::file::Recording;
 use crate::tools::view::beside::side_by_side;
@@ -92,13 +93,17 @@ impl Format {
 
     /// Renders a run in this output format (such as HTML). `beside` is an optional second run to show for comparison.
     fn write(self, model: &ViewModel<'_>, beside: Option<&ViewModel<'_>>) -> String {
-        let data = || {
+        self.write_with(model, || {
             let mut data = trace::trace(model);
             if let Some(other) = beside {
                 data["beside"] = trace::trace(other);
             }
             data
-        };
+        })
+    }
+
+    /// Renders a run whose trace `data` returns.
+    fn write_with(self, model: &ViewModel<'_>, data: impl Fn() -> serde_json::Value) -> String {
         match self {
             Format::Html => page::page(&data()),
             Format::Trace => json_line(&data()),
@@ -139,8 +144,9 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         ("--beside", beside.is_some()),
     ];
     let text = if let Some(session) = Session::open(what, *cluster, &others)? {
-        let snapshot = session.to_view(out)?;
-        format.write(&crate::harness::simulated::story::view_model(&snapshot), None)
+        let (journal, snapshot) = session.to_view(out)?;
+        let model = story::view_model(&snapshot);
+        format.write_with(&model, || story::trace(journal, &snapshot, &model))
     } else if line::is_line(what) {
         if !is_plain {
             return Err(Problem::new(

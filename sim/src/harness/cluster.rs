@@ -9,14 +9,16 @@ use crate::gateway::security::Login;
 use crate::host::{Clock, Signal};
 use bytes::Bytes;
 use kafka::ids::{BrokerId, Topic};
-use kafka::messages::ApiKey;
 use kafka::messages::api_error::ApiError;
+use kafka::messages::list_offsets::OffsetQuery;
 use kafka::messages::produce::Acks;
 use kafka::messages::sasl_authenticate::Progress;
+use kafka::messages::{ApiKey, Request};
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::base::nodes::Status;
 use simulator::base::part_name::PartName;
+use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::simulation::client_timeouts::ClientTimeouts;
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::{Change, Exit, InstanceId};
@@ -95,6 +97,15 @@ pub(crate) trait Cluster: Stepped {
 
     fn has_authorizer(&self) -> bool;
 
+    /// Returns whether a coordinator lets a member join with epoch 0 that it still knows.
+    fn accepts_known_joiner(&self) -> bool;
+
+    /// Returns whether the cluster could still serve every request if any one of its brokers stayed away.
+    fn can_lose_broker(&self) -> bool;
+
+    /// Returns whether a step of a posted list has been executed, and has had an effect so far.
+    fn has_taken_effect(&self, step: StepPlace) -> bool;
+
     /// Returns the connections that have been unused for their broker's `connections.max.idle.ms`.
     fn idle_connections(&self) -> Vec<u64>;
 
@@ -129,16 +140,18 @@ pub(crate) struct Activity<'a> {
     pub server_faults_end: Time,
 }
 
-/// The settings of a topic that decide which errors a Produce request can get.
-#[derive(Copy, Clone, Debug)]
+/// The settings of a topic that decide which faults it can have.
+#[derive(Clone, Debug)]
 pub(crate) struct Replication {
-    pub replicas: usize,
+    pub partitions: i32,
+    /// The brokers that have its first partition.
+    pub replicas: Vec<i32>,
     pub min_insync_replicas: usize,
 }
 
 /// The state of a cluster's own processes.
 pub(crate) struct Health {
-    /// The brokers and controllers that have ever run, and ZooKeeper.
+    /// The brokers and controllers that have ever run, and ZooKeeper, without the brokers that stay away.
     pub servers: Vec<ServerHealth>,
     /// Whether there is a controller, all running brokers serve, and all partitions have a leader and a full ISR.
     pub is_in_sync: bool,
@@ -166,6 +179,75 @@ pub(crate) struct Requested {
     pub acks: Option<Acks>,
     /// The topics to which a Produce request writes.
     pub written: Vec<Topic>,
+    /// The topics that a Fetch request lists.
+    pub fetched: Vec<Topic>,
+    pub has_fetch_session: bool,
+    /// Whether a Fetch request has the epoch of a leader.
+    pub has_leader_epoch: bool,
+    /// The topics whose earliest offsets a ListOffsets request asks for, and those of which it asks for another.
+    pub asks_for_earliest: Vec<Topic>,
+    pub asks_for_other: Vec<Topic>,
+    /// The topics whose offsets the request commits.
+    pub committed: Vec<Topic>,
+    /// The group that the client joins or commits for.
+    pub group: Option<Arc<str>>,
+    pub transactional_id: Option<Arc<str>>,
+}
+
+impl Requested {
+    /// Returns a request of which only the API matters.
+    pub fn bare(api: ApiKey, version: i16) -> Requested {
+        Requested {
+            api,
+            version,
+            acks: None,
+            written: Vec::new(),
+            fetched: Vec::new(),
+            has_fetch_session: false,
+            has_leader_epoch: false,
+            asks_for_earliest: Vec::new(),
+            asks_for_other: Vec::new(),
+            committed: Vec::new(),
+            group: None,
+            transactional_id: None,
+        }
+    }
+
+    pub fn of(request: &Request, version: i16) -> Requested {
+        let mut requested = Requested::bare(request.api(), version);
+        match request {
+            Request::Produce(produce) => {
+                requested.acks = Some(produce.acks);
+                requested.written.extend(produce.partitions.iter().map(|(partition, _)| partition.topic));
+            }
+            Request::ListOffsets(list) => {
+                for (partition, query, _) in &list.partitions {
+                    match query {
+                        OffsetQuery::Earliest => requested.asks_for_earliest.push(partition.topic),
+                        _ => requested.asks_for_other.push(partition.topic),
+                    }
+                }
+            }
+            Request::JoinGroup(join) => requested.group = Some(Arc::clone(&join.group)),
+            Request::ConsumerGroupHeartbeat(heartbeat) => {
+                requested.group = Some(Arc::clone(&heartbeat.group))
+            }
+            Request::ShareGroupHeartbeat(heartbeat) => requested.group = Some(Arc::clone(&heartbeat.group)),
+            Request::OffsetCommit(commit) => requested.group = Some(Arc::clone(&commit.group)),
+            Request::InitProducerId(init) => requested.transactional_id.clone_from(&init.transactional_id),
+            _ => {}
+        }
+        if matches!(request, Request::OffsetCommit(_) | Request::TxnOffsetCommit(_)) {
+            requested.committed.extend(request.listed_partitions().iter().map(|partition| partition.topic));
+        }
+        if let Some(fetch) = request.as_fetch() {
+            requested.fetched.extend(fetch.partitions.iter().map(|one| one.partition.topic));
+            requested.has_fetch_session = fetch.session.is_some_and(|session| session.session != 0);
+            requested.has_leader_epoch =
+                fetch.partitions.iter().any(|one| one.current_leader_epoch.is_some());
+        }
+        requested
+    }
 }
 
 /// Something that reaches a cluster from outside.
@@ -291,6 +373,8 @@ pub(crate) enum ServiceEvent {
         part: Baseline,
     },
     System(SystemEvent),
+    /// The output suggests a failure, so the feed ends before its time.
+    FeedEnds,
     /// The server waits for the service no longer, so that what is missing now counts.
     Ends(Ending),
 }

@@ -1,6 +1,6 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
-use super::faults::{Generator, Schedule, Timing};
+use super::faults::{Feed, Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
 use super::history::{Ending, History};
 use super::plan::{Plan, brokers_of};
@@ -10,6 +10,7 @@ use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
+use kafka::time::Time;
 use simulator::scenarios::problem::Problem;
 use std::fs::File;
 use std::sync::Arc;
@@ -31,6 +32,20 @@ pub(crate) enum Calls {
     Untraced,
 }
 
+/// How the owner of a run follows it.
+#[derive(Copy, Clone)]
+pub(crate) struct Control<'a> {
+    /// Gets the virtual time, and the number of random faults so far, while the run goes on.
+    pub on_turn: &'a dyn Fn(Time, usize),
+    pub is_cancelled: &'a dyn Fn() -> bool,
+}
+
+impl<'a> Control<'a> {
+    pub fn until(is_cancelled: &'a dyn Fn() -> bool) -> Control<'a> {
+        Control { on_turn: &|_, _| (), is_cancelled }
+    }
+}
+
 /// What the runs of a search have from those before its seeds.
 #[derive(Default)]
 pub(crate) struct Groundwork {
@@ -47,9 +62,16 @@ pub(crate) fn prepare(plan: &Plan, is_cancelled: &dyn Fn() -> bool) -> Result<Op
     if plan.system.entries_until_once() == 0 {
         return Ok(None);
     }
-    let schedule = Schedule::without_faults(Timing::Usual);
-    let ran =
-        run_scope(plan, &schedule, 0, &Groundwork::default(), Calls::Untraced, Scope::Once, is_cancelled)?;
+    let schedule = Schedule::without_faults(Timing::Usual, Feed::AsPlanned);
+    let ran = run_scope(
+        plan,
+        &schedule,
+        0,
+        &Groundwork::default(),
+        Calls::Untraced,
+        Scope::Once,
+        Control::until(is_cancelled),
+    )?;
     let is_done = |run: &Run| {
         run.history.clusters[0].service.as_ref().is_some_and(|it| it.ending == Some(Ending::Done))
     };
@@ -70,9 +92,9 @@ pub(crate) fn run(
     seed: u64,
     groundwork: &Groundwork,
     calls: Calls,
-    is_cancelled: &dyn Fn() -> bool,
+    control: Control<'_>,
 ) -> Result<Option<Run>, Problem> {
-    let mut run = run_scope(plan, schedule, seed, groundwork, calls, Scope::Whole, is_cancelled)?;
+    let mut run = run_scope(plan, schedule, seed, groundwork, calls, Scope::Whole, control)?;
     if let Some(run) = &mut run {
         run.program.remove_data();
     }
@@ -86,7 +108,7 @@ fn run_scope(
     groundwork: &Groundwork,
     calls: Calls,
     scope: Scope,
-    is_cancelled: &dyn Fn() -> bool,
+    control: Control<'_>,
 ) -> Result<Option<Run>, Problem> {
     let setup = schedule.setup(plan, seed)?;
     let ready = setup.validate()?;
@@ -100,7 +122,9 @@ fn run_scope(
         scope,
         baselines: &groundwork.baselines,
         faults: Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?,
-        is_cancelled,
+        may_end_early: schedule.may_end_early(),
+        on_turn: control.on_turn,
+        is_cancelled: control.is_cancelled,
     };
     let mut clusters = Vec::new();
     let mut warnings = Vec::new();
@@ -109,7 +133,7 @@ fn run_scope(
         Event::Warning(warning) => warnings.push(warning),
         Event::Ended { history, .. } => clusters.push(*history),
     };
-    let mut host = start_host(plan, schedule, seed, &program, calls, is_cancelled)?;
+    let mut host = start_host(plan, schedule, seed, &program, calls, control.is_cancelled)?;
     let mut gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
     open_ports(&plan.system, &mut gateway)?;
     if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {

@@ -69,6 +69,8 @@ impl Serving<'_> {
             scope: Scope::Whole,
             baselines: &Baselines::new(),
             faults: self.faults,
+            may_end_early: false,
+            on_turn: &|_, _| (),
             is_cancelled: &|| false,
         };
         let mut host =

@@ -23,7 +23,7 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 40] = [
+const NOT_DRAWN: [(&str, &str); 45] = [
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),
@@ -65,6 +65,11 @@ const NOT_DRAWN: [(&str, &str); 40] = [
     ("verb pause_caller", NEEDS_A_PROGRAM),
     ("verb refuse_connections", NEEDS_A_PROGRAM),
     ("verb kill_server", NEEDS_A_PROGRAM),
+    ("verb reject_record", NEEDS_A_PROGRAM),
+    ("verb close_idle", NEEDS_A_PROGRAM),
+    ("verb lose_broker", NEEDS_A_PROGRAM),
+    ("verb pause_feed", NEEDS_A_PROGRAM),
+    ("verb move_leaders", "plans reach the same state with `reassign` and `elect_preferred`"),
     ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];

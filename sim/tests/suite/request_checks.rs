@@ -219,8 +219,9 @@ fn every_operator_verb_has_a_step_for_older_controllers() {
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.split('"').nth(1));
     // These steps send no request of their own to the controller.
-    let words = words
-        .filter(|word| !["rolling_restart", "drain_broker", "prepare_transaction", "service"].contains(word));
+    let words = words.filter(|word| {
+        !["rolling_restart", "drain_broker", "move_leaders", "prepare_transaction", "service"].contains(word)
+    });
     let steps = operator_steps();
     let covered = steps.iter().flat_map(|(step, _)| step.as_object().expect("a step").keys());
     assert_eq!(covered.map(String::as_str).collect::<BTreeSet<_>>(), words.collect::<BTreeSet<_>>());

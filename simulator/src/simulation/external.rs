@@ -136,6 +136,14 @@ impl World {
         connection
     }
 
+    /// Returns the broker of a connection that an external node has just opened.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn broker_of_external(&self, connection: ConnectionId) -> NodeId {
+        self.kernel.network.connections.acceptor(connection).expect("the connection is new")
+    }
+
     /// Opens a further connection of an external node, which has the user of its connection `original`.
     ///
     /// Internal: not covered by the compatibility promise.

@@ -14,10 +14,13 @@ use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::net::rules::{Effects, Verdict};
 use kafka::command::NodeCommand;
-use kafka::error::ErrorCode;
-use kafka::ids::{ConnectionId, NodeId, Topic};
+use kafka::error::{ErrorCode, KafkaError};
+use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};
+use kafka::messages::partition_errors::PartitionErrors;
+use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::ReplyTo;
+use kafka::time::{Micros, Time};
 use kafka::transaction::records::TransactionState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,7 +51,13 @@ pub(crate) enum Action {
     Respond {
         error: ErrorCode,
         is_executed: bool,
+        /// The number of the partitions that get the error. `None` is all.
+        partition: Option<i32>,
+        /// How long the fault lasts from its first request on.
+        span: Option<Micros>,
     },
+    /// Refuses each batch with one record: the first that is sent, whose id is then stored here.
+    Reject(Option<Box<str>>),
     /// A fault for the member or the producer that the request names, if it has this group or transactional id.
     Client(ClientFault, Option<Arc<str>>),
     Instance(InstanceFault),
@@ -139,8 +148,19 @@ struct Summary {
 enum Planned {
     /// The client receives this response instead.
     Replaced(Box<Response>),
+    /// Some partitions of the response get an error.
+    Partly(PartitionErrors),
+    /// The topics of a Metadata response get an error, or only their partitions with this number.
+    WithoutTopics(ErrorCode, Option<i32>),
     /// A fault may be aimed after the request.
     Watched(Summary),
+}
+
+/// An error that a request gets.
+struct Refusal {
+    error: ErrorCode,
+    is_executed: bool,
+    plan: Planned,
 }
 
 /// The faults that wait for requests.
@@ -150,6 +170,8 @@ pub struct RequestFaults {
     waiting: Vec<(MessageRuleId, RequestFault)>,
     /// The number of requests to which each fault has applied, if there were any.
     taken: BTreeMap<MessageRuleId, u32>,
+    /// When each fault with a duration ends, once it has applied.
+    ends: BTreeMap<MessageRuleId, Time>,
     /// The number of faults so far.
     added: usize,
     /// The plan for the response that is due next on each connection.
@@ -182,7 +204,8 @@ impl RequestFaults {
     }
 
     pub(super) fn remove(&mut self, id: MessageRuleId) {
-        self.waiting.retain(|(own, _)| *own != id);
+        // A record that is too large stays so.
+        self.waiting.retain(|(own, fault)| *own != id || matches!(fault.action, Action::Reject(_)));
     }
 
     /// Counts a request for the fault at `index`. Returns whether it is the fault's first.
@@ -223,6 +246,13 @@ impl World {
             sum.messages += effects.messages;
         }
         sum
+    }
+
+    /// Returns whether a fault that waits for a message has found one, even if it has ended since.
+    pub(crate) fn has_applied(&self, rule: MessageRuleId) -> bool {
+        self.kernel.network.rules.has_applied(rule)
+            || self.request_faults.has_applied(rule)
+            || self.system.has_applied(rule)
     }
 
     /// Returns the coordinator that can apply `fault` to `victim` now, and the command for it.
@@ -312,7 +342,7 @@ impl World {
         let moment = Moment { side, api: request.api };
         for index in self.matching(side, request) {
             let verdict = match self.request_faults.waiting[index].1.action.clone() {
-                Action::Respond { .. } => None,
+                Action::Respond { .. } | Action::Reject(_) => None,
                 Action::Client(fault, name) => {
                     let client = self.nodes.name(request.client).to_owned();
                     let is_named = |one: &&Identity| name.as_ref().is_none_or(|name| name == one.name());
@@ -345,6 +375,64 @@ impl World {
         summary.map_or(Verdict::Send, |summary| self.apply_aimed(Side::Request, &summary))
     }
 
+    /// Returns the partitions of a Produce request that have the record of the fault at `index`.
+    fn rejected(&mut self, index: usize, request: &Request) -> Vec<TopicPartition> {
+        let RequestFault { topic, action: Action::Reject(id), .. } =
+            &mut self.request_faults.waiting[index].1
+        else {
+            unreachable!("the fault rejects a record")
+        };
+        let (Request::Produce(produce), Some(record_id)) = (request, self.checks.record_id()) else {
+            return Vec::new();
+        };
+        let mut partitions = Vec::new();
+        for (partition, set) in produce.partitions.iter().filter(|(own, _)| Some(own.topic) == *topic) {
+            let records = set.entries().iter().flat_map(|batch| batch.records().map_while(Result::ok));
+            let mut ids = records.flat_map(|record| record_id.read_each(&record));
+            if ids.any(|own| own == *id.get_or_insert_with(|| own.clone())) {
+                partitions.push(*partition);
+            }
+        }
+        partitions
+    }
+
+    /// Returns what the fault at `index` does to a request, if it gives it an error.
+    fn refusal(&mut self, index: usize, request: &Request, version: i16) -> Option<Refusal> {
+        let listed = request.listed_partitions();
+        let RequestFault { action, topic, .. } = self.request_faults.waiting[index].1.clone();
+        let (error, is_executed, refused) = match action {
+            Action::Respond { error, partition, .. } if request.api() == ApiKey::Metadata => {
+                let plan = Planned::WithoutTopics(error, partition);
+                return request.asks_for_topics().then_some(Refusal { error, is_executed: false, plan });
+            }
+            Action::Respond { error, is_executed, partition: None, .. } => {
+                (error, is_executed, listed.clone())
+            }
+            Action::Respond { error, is_executed, partition: Some(number), .. } => {
+                let is_hit = |one: &TopicPartition| {
+                    one.partition == number && topic.is_none_or(|topic| topic == one.topic)
+                };
+                (error, is_executed, listed.iter().copied().find(is_hit).map(|one| vec![one])?)
+            }
+            Action::Reject(_) => {
+                let rejected = Some(self.rejected(index, request)).filter(|all| !all.is_empty())?;
+                (KafkaError::MessageTooLarge.into(), false, rejected)
+            }
+            Action::Client(..) | Action::Instance(_) => return None,
+        };
+        // A fetch session has partitions that its requests do not list, so it must go on. An error for all of an
+        // OffsetFetch request would be that of its group.
+        let is_for_one = matches!(action, Action::Respond { partition: Some(_), .. });
+        let is_partial = refused.len() < listed.len()
+            || is_for_one && matches!(request.api(), ApiKey::Fetch | ApiKey::OffsetFetch);
+        let plan = match request {
+            Request::Produce(produce) if produce.acks == Acks::None => return None,
+            _ if is_partial => Planned::Partly(PartitionErrors { listed, refused, code: error }),
+            _ => Planned::Replaced(Box::new(request.error_response(error, version)?)),
+        };
+        Some(Refusal { error, is_executed, plan })
+    }
+
     /// Applies the faults to a request that has reached `broker`. Returns whether the broker must handle it.
     #[cold]
     pub(super) fn on_request_arrival(
@@ -352,39 +440,43 @@ impl World {
         event: EventId,
         (client, broker): (NodeId, NodeId),
         reply_to: ReplyTo,
-        (request, version): (&Request, i16),
+        (request, version): (&mut Request, i16),
     ) -> bool {
         let connection = reply_to.connection;
-        self.request_faults.planned.remove(&connection);
+        let now = self.nodes.now;
+        let RequestFaults { waiting, ends, planned, .. } = &mut self.request_faults;
+        planned.remove(&connection);
+        waiting.retain(|(id, _)| ends.get(id).is_none_or(|ends| now < *ends));
         let Some(summary) = self.summary(client, connection, request) else { return true };
-        let refusal = self.matching(Side::Request, &summary).into_iter().find_map(|index| {
-            let Action::Respond { error, is_executed } = self.request_faults.waiting[index].1.action else {
-                return None;
-            };
-            Some((index, error, is_executed, request.error_response(error, version)?))
-        });
-        let Some((index, error, is_executed, response)) = refusal else {
-            if self
-                .request_faults
-                .waiting
-                .iter()
-                .any(|(_, fault)| fault.moment == Moment { side: Side::Response, api: summary.api })
-            {
+        let mut matching = self.matching(Side::Request, &summary).into_iter();
+        let refusal = matching.find_map(|index| Some((index, self.refusal(index, request, version)?)));
+        let Some((index, Refusal { error, is_executed, plan })) = refusal else {
+            let after = Moment { side: Side::Response, api: summary.api };
+            if self.request_faults.waiting.iter().any(|(_, fault)| fault.moment == after) {
                 self.request_faults.planned.insert(connection, Planned::Watched(summary));
             }
             return true;
         };
+        if let (id, RequestFault { action: Action::Respond { span: Some(span), .. }, .. }) =
+            self.request_faults.waiting[index]
+        {
+            self.request_faults.ends.entry(id).or_insert(now + span);
+        }
         if self.request_faults.take(index) {
             let client = self.nodes.name(client).to_owned();
             let what = What::Refused { api: summary.api, error, is_executed };
             self.add_incident((summary.instance, &client), what, None);
         }
-        if is_executed {
-            self.request_faults.planned.insert(connection, Planned::Replaced(Box::new(response)));
-        } else {
-            self.reply(broker, event, self.nodes.now, reply_to, response);
+        match plan {
+            Planned::Replaced(response) if !is_executed => {
+                self.reply(broker, event, now, reply_to, *response);
+                return false;
+            }
+            Planned::Partly(ref errors) if !is_executed => errors.remove_from(request),
+            _ => {}
         }
-        is_executed
+        self.request_faults.planned.insert(connection, plan);
+        true
     }
 
     /// Applies the faults to a response that leaves a broker.
@@ -393,6 +485,11 @@ impl World {
         match self.request_faults.planned.remove(&connection) {
             // The injected error says that the request was executed, so it must not hide that the broker refused it.
             Some(Planned::Replaced(refusal)) if response.first_error(None).is_none() => *response = *refusal,
+            Some(Planned::Partly(mut errors)) => {
+                errors.refused.retain(|partition| response.first_error(Some(*partition)).is_none());
+                *response = errors.add_to(response.clone());
+            }
+            Some(Planned::WithoutTopics(error, partition)) => response.refuse_topics(error, partition),
             Some(Planned::Watched(mut summary)) if response.first_error(None).is_none() => {
                 // A Fetch request counts only if it has returned records. In a fetch session it need not list them.
                 if let Response::Fetch(fetch) = response {

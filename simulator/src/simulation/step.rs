@@ -245,7 +245,7 @@ impl World {
         let Item { at, cause, work } = item;
         let network = &mut self.kernel.network;
         let (id, input) = match work {
-            Work::Request { reply_to, version, request } => {
+            Work::Request { reply_to, version, mut request } => {
                 let (from, channel) = network.as_accepted(reply_to.connection)?;
                 let id = self.begin(EventKind::Request, node, cause, version as u32);
                 let hash = &mut self.kernel.hash;
@@ -257,7 +257,7 @@ impl World {
                     self.record(id, from, fact);
                 }
                 if !self.request_faults.is_idle()
-                    && !self.on_request_arrival(id, (from, node), reply_to, (&request, version))
+                    && !self.on_request_arrival(id, (from, node), reply_to, (&mut request, version))
                 {
                     self.reschedule(node);
                     self.finish(id);

@@ -1,12 +1,16 @@
 //! Connects the timeline of a run to the simulated cluster.
 
 use super::World;
+use super::request_faults::Identity;
 use crate::base::facts::EventId;
+use crate::base::groups::MemberView;
+use crate::base::nodes::client_node_name;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{PendingRequest, Usage};
 use crate::observers::timeline::{Machines, Timeline, TimelineContext};
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
+use std::sync::Arc;
 
 impl World {
     /// Starts the timeline, if it is enabled, with the state after the event `last`.
@@ -56,5 +60,15 @@ impl Machines for World {
 
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.kernel.network.links.is_cut(from, to)
+    }
+
+    fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId> {
+        let identity = Identity::Member { group: Arc::clone(group), member: Arc::clone(member.id) };
+        match self.instances.owner(&identity) {
+            Some(instance) => self.nodes.find(&instance.node_name()),
+            // The process has ended, or has not used its new member id yet.
+            None if !self.instances.is_empty() => None,
+            None => self.nodes.find(&client_node_name(member.client)),
+        }
     }
 }

@@ -15,7 +15,10 @@ rule! {
 
 impl KnownJoiner {
     /// Returns whether epoch 0 is always accepted.
-    pub(crate) fn is_accepted(self) -> bool {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn is_accepted(self) -> bool {
         self == KnownJoiner::Accepted
     }
 }

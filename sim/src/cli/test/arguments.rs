@@ -6,7 +6,7 @@ use crate::cli::samples;
 use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
 use crate::cli::system::ReadSystem;
-use crate::harness::faults::{Chaos, Profile};
+use crate::harness::faults::{Chaos, Optional, Profile};
 use crate::harness::plan::Strictness;
 use crate::host::{Clock, Date};
 use clap::parser::ValueSource;
@@ -23,6 +23,7 @@ use simulator::search::explore::parts::Part;
 use std::ffi::OsString;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The largest file of sample values, in bytes.
 const LARGEST_SAMPLES: u64 = 1 << 20;
@@ -103,6 +104,10 @@ pub struct Test {
     /// The random faults: services, application, none, or another profile of `trial serve` [default: services].
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
+    /// Add faults that a correct service with usual settings may not survive: reject_record, offset_out_of_range,
+    /// add_partitions, fatal_errors. Takes a list.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Optional::read)]
+    pub(crate) with: Vec<Optional>,
     /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
     pub without: Vec<&'static str>,
@@ -133,6 +138,9 @@ pub struct Test {
     /// The seeds to run; B is not included [default: 0..10, or the file's seed].
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = options::seeds)]
     pub seeds: Option<Range<u64>>,
+    /// Run further seeds until this much real time has passed, as in 10m. With --seeds, stop at its end too.
+    #[arg(long, value_name = "TIME", conflicts_with = "seed", value_parser = options::wall_time)]
+    pub budget: Option<Duration>,
     /// Run only part K of N of the seeds, as in `trial explore`.
     #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = options::part)]
     pub part: Option<Part>,
@@ -145,6 +153,9 @@ pub struct Test {
     /// Save a failure with all its faults.
     #[arg(long)]
     pub no_shrink: bool,
+    /// Also save the files of the seeds that pass.
+    #[arg(long)]
+    pub save_passing: bool,
     /// The directory for the files of failing seeds.
     #[arg(long, value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,

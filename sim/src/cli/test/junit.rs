@@ -38,11 +38,11 @@ impl Case {
     }
 }
 
-/// Writes the report for the service `name`, and creates its directory.
-pub fn write(path: &Path, name: &str, cases: &[Case]) -> Result<(), Problem> {
+/// Writes the report for the service `name`, and creates its directory. `summary` has lines about all cases.
+pub fn write(path: &Path, name: &str, cases: &[Case], summary: &[String]) -> Result<(), Problem> {
     let write = || {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
-        std::fs::write(path, xml(name, cases)?)
+        std::fs::write(path, xml(name, cases, summary)?)
     };
     write().map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))
 }
@@ -56,7 +56,7 @@ fn allowed(line: &str) -> String {
     harmless(line).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }
 
-fn xml(name: &str, cases: &[Case]) -> std::io::Result<Vec<u8>> {
+fn xml(name: &str, cases: &[Case], summary: &[String]) -> std::io::Result<Vec<u8>> {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let count = |status| cases.iter().filter(|case| case.status == status).count().to_string();
@@ -71,9 +71,17 @@ fn xml(name: &str, cases: &[Case]) -> std::io::Result<Vec<u8>> {
     writer.create_element("testsuites").write_inner_content(|writer| {
         let totals = totals.iter().map(|(key, value)| (*key, value.as_str()));
         let suite = writer.create_element("testsuite").with_attributes(totals);
-        suite
-            .write_inner_content(|writer| cases.iter().try_for_each(|case| write_case(writer, name, case)))
-            .map(drop)
+        let content = |writer: &mut Writer<Vec<u8>>| {
+            for case in cases {
+                write_case(writer, name, case)?;
+            }
+            if !summary.is_empty() {
+                let lines: Vec<String> = summary.iter().map(|line| allowed(line)).collect();
+                writer.create_element("system-out").write_text_content(BytesText::new(&lines.join("\n")))?;
+            }
+            Ok(())
+        };
+        suite.write_inner_content(content).map(drop)
     })?;
     Ok([writer.into_inner(), vec![b'\n']].concat())
 }

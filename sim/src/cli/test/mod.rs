@@ -50,7 +50,7 @@ fn plan_search<'a>(
     let search = plan::search(arguments, name.clone(), interrupted, out);
     if let (Err(problem), Some(path)) = (&search, &arguments.junit) {
         // The first problem matters more than one with the report.
-        junit::write(path, &name, &[junit::Case::error(problem.to_string())]).ok();
+        junit::write(path, &name, &[junit::Case::error(problem.to_string())], &[]).ok();
     }
     search
 }
@@ -69,7 +69,8 @@ pub(super) fn on_invalid_arguments(error: &clap::Error) {
     let is_report =
         path.is_file() && std::fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuite"));
     if error.use_stderr() && options.contains(&"test") && is_report {
-        junit::write(path, "trial", &[junit::Case::error(format!("invalid options: {}", error.kind()))]).ok();
+        junit::write(path, "trial", &[junit::Case::error(format!("invalid options: {}", error.kind()))], &[])
+            .ok();
     }
 }
 

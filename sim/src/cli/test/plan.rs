@@ -9,9 +9,9 @@ use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::plan::system::System;
 use crate::harness::plan::{Plan, ServicePlan, date_of, with_service};
-use crate::harness::search::{Search, Seeds};
+use crate::harness::search::{Search, Seeds, Status};
 use crate::host::{Clock, Date, Warn, supervised};
-use simulator::observers::trace::layout::harmless;
+use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
@@ -88,8 +88,12 @@ pub(super) fn search<'a>(
         step.date = Some(valid.to_string());
         setup.scenario = with_service(&setup.scenario, step.clone());
     }
-    let chaos = Chaos { profile, without: arguments.without.iter().copied().collect() };
-    out.warnings(chaos.warning().as_slice());
+    let chaos = Chaos {
+        profile,
+        with: arguments.with.iter().copied().collect(),
+        without: arguments.without.iter().copied().collect(),
+    };
+    out.warnings(&chaos.warnings(service.is_fed()));
     // A profile that does not fit the cluster is refused before any seed runs.
     Generator::new(&chaos, &setup, &ready, clock)?;
     let is_all_in_file = file.scenario.service() == Some(&step)
@@ -112,13 +116,16 @@ pub(super) fn search<'a>(
         },
         chaos,
         seeds: seeds(arguments, file.scenario.seed),
+        budget: arguments.budget,
         jobs,
         twice: arguments.twice,
         keep_going: arguments.keep_going,
         shrinks: !arguments.no_shrink,
+        saves_passing: arguments.save_passing,
         found: arguments.found.clone(),
         name,
         own_scenario: arguments.file.clone().filter(|_| is_all_in_file),
+        on_status: print_status(out),
         interrupted,
     })
 }
@@ -165,10 +172,21 @@ fn check_steps_in_real_time(ready: &ValidScenario) -> Result<(), Problem> {
 fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {
     let part = arguments.part.unwrap_or(Part { number: 1, of: 1 });
     match (arguments.which.seed, &arguments.seeds, of_file) {
-        (Some(seed), ..) | (None, None, Some(seed)) => Seeds { first: seed, count: 1, part },
-        (None, Some(range), _) => Seeds { first: range.start, count: range.end - range.start, part },
-        (None, None, None) => Seeds { first: 0, count: 10, part },
+        (None, None, _) if arguments.budget.is_some() => Seeds { first: 0, count: None, part },
+        (Some(seed), ..) | (None, None, Some(seed)) => Seeds { first: seed, count: Some(1), part },
+        (None, Some(range), _) => Seeds { first: range.start, count: Some(range.end - range.start), part },
+        (None, None, None) => Seeds { first: 0, count: Some(10), part },
     }
+}
+
+/// Returns a function that says how far a long run has come.
+fn print_status(out: &Out) -> Box<dyn Fn(Status) + Sync> {
+    let out = out.for_warnings();
+    Box::new(move |Status { seed, is_repeated, reached, faults }| {
+        let faults = counted(faults as u64, "random fault", "random faults");
+        let again = if is_repeated { " runs again, and" } else { "" };
+        out.error(&format!("seed {seed}{again} is at {} s, after {faults}\n", reached.millis() / 1000));
+    })
 }
 
 fn default_jobs(clock: Clock) -> usize {

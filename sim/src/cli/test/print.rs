@@ -8,13 +8,18 @@ use crate::cli::new::quoted;
 use crate::cli::out::Out;
 use crate::cli::security::command_words;
 use crate::harness::checks::{Judged, Outcome};
+use crate::harness::explain::coverage;
+use crate::harness::faults::Optional;
+use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Fault, History};
 use crate::harness::plan::RemarkKind;
 use crate::harness::search::{Progress, Repeat, Results, Search, SeedResult, Shrinking, Shrunk};
 use crate::host::{Clock, Concern};
+use kafka::time::Micros;
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::words::Span;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -28,6 +33,8 @@ pub(super) struct Printer<'a> {
     caveats: BTreeSet<String>,
     /// The test case of each seed so far, if there is a JUnit report.
     cases: BTreeMap<u64, Case>,
+    /// The lines of that report about all seeds.
+    summary: Vec<String>,
 }
 
 fn word(path: &Path) -> String {
@@ -44,7 +51,15 @@ fn saved_scenario(result: &SeedResult) -> Option<&PathBuf> {
 
 impl<'a> Printer<'a> {
     pub fn new(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
-        Printer { arguments, search, out, again: None, caveats: BTreeSet::new(), cases: BTreeMap::new() }
+        Printer {
+            arguments,
+            search,
+            out,
+            again: None,
+            caveats: BTreeSet::new(),
+            cases: BTreeMap::new(),
+            summary: Vec::new(),
+        }
     }
 
     /// Returns a printer that also says with which command a fix is tested.
@@ -70,33 +85,44 @@ impl<'a> Printer<'a> {
                 // A path that cannot be written is reported before any seed runs. If Trial is killed, this
                 // report stays.
                 self.write_junit(Some(Case::error("the search has not finished".to_owned())))?;
-                let Search { name, plan, jobs, .. } = self.search;
+                let Search { name, plan, jobs, budget, .. } = self.search;
+                let mut seeds =
+                    results.left.map_or("seeds".to_owned(), |left| counted(left, "seed", "seeds"));
+                seeds.extend(
+                    budget.map(|budget| format!(" for at most {}", Span(Micros(budget.as_micros() as u64)))),
+                );
                 self.out.error(&format!(
                     "testing {name} on Kafka {release} in {time} time: {seeds}, {at_once} at a time\n",
                     release = plan.setup.era.release,
                     time = if plan.clock == Clock::Real { "real" } else { "virtual" },
-                    seeds = counted(results.left, "seed", "seeds"),
-                    at_once = results.left.min(*jobs as u64)
+                    at_once = results.left.unwrap_or(u64::MAX).min(*jobs as u64)
                 ));
             }
             Progress::Measures => {
                 self.out.error("running the feed twice without faults, to learn the outputs\n")
             }
             Progress::Seed { result, history, judged } => {
-                self.add_case(result);
+                self.add_case(result, &history.coverage());
                 self.print_seed(result, history, judged);
             }
             // Shrinking takes long, and a CI job may be ended meanwhile.
-            Progress::SeedsDone(results) => self.write_junit(self.case_of_rest(results))?,
+            Progress::SeedsDone(results) => {
+                self.summary =
+                    [self.faults_in_short(results), coverage::omissions(&results.coverage)].concat();
+                self.write_junit(self.case_of_rest(results))?;
+            }
             Progress::Shrinks(result) => self.out.error(&format!(
                 "shrinking the {} of seed {}, which takes several runs\n",
                 fault_count(result),
                 result.seed
             )),
             Progress::Concluded(result) => {
-                self.add_case(result);
-                for line in self.conclusion(result) {
-                    self.say(&line);
+                let lines = self.conclusion(result);
+                for line in &lines {
+                    self.say(line);
+                }
+                if let Some(case) = self.cases.get_mut(&result.seed) {
+                    case.lines.extend(lines);
                 }
             }
         }
@@ -110,6 +136,11 @@ impl<'a> Printer<'a> {
 
     pub fn finish(mut self, results: &Results) -> Result<(), Problem> {
         self.write_junit(self.case_of_rest(results))?;
+        if results.failed().next().is_none() {
+            for line in self.faults_in_short(results) {
+                self.say(&line);
+            }
+        }
         let seeds = counted(results.seeds.len() as u64, "seed", "seeds");
         let mut line = match results.failed().count() {
             0 if results.seeds.is_empty() => "not judged: no seed has run".to_owned(),
@@ -122,12 +153,8 @@ impl<'a> Printer<'a> {
         if not_judged > 0 {
             line += &format!(", {not_judged} of them not judged");
         }
-        match results.left {
-            0 => {}
-            left if self.search.is_interrupted() => {
-                line += &format!("; stopped by {} before {left} more", interrupt::cause())
-            }
-            left => line += &format!("; --keep-going runs the other {left}"),
+        if let Some((_, rest)) = self.rest(results) {
+            line += &format!("; {rest}");
         }
         let mut untested: BTreeMap<&str, usize> = BTreeMap::new();
         for remark in results.seeds.iter().flat_map(|result| &result.untested) {
@@ -140,6 +167,18 @@ impl<'a> Printer<'a> {
         }
         self.say(&line);
         Ok(())
+    }
+
+    /// Returns the lines that say which random faults the search has had, and which not.
+    fn faults_in_short(&self, results: &Results) -> Vec<String> {
+        let mut lines = coverage::summary(&results.coverage);
+        let chaos = &self.search.chaos;
+        let left_out = Optional::ALL.into_iter().filter(|kind| !chaos.with.contains(kind));
+        let names: Vec<&str> = left_out.map(Optional::name).collect();
+        if !lines.is_empty() && !names.is_empty() && chaos.profile.reaches_application() {
+            lines.push(format!("not asked for: --with {}", names.join(",")));
+        }
+        lines
     }
 
     /// Prints a line for the reader. Standard output has only JSON if that is the format.
@@ -174,7 +213,9 @@ impl<'a> Printer<'a> {
             format!("seed {} {verdict}: {}", result.seed, result.report.headline)
                 .trim_end_matches([':', ' ']),
         );
-        for line in self.details(result) {
+        // The shrunk run has fewer faults that could mislead, so it is explained instead.
+        let explained_later = if result.is_to_be_shrunk { result.report.split_lines().0.len() } else { 0 };
+        for line in &self.details(result)[explained_later..] {
             self.say(&format!("  {line}"));
         }
     }
@@ -188,6 +229,7 @@ impl<'a> Printer<'a> {
             "virtual_ms": history.virtual_millis(),
             "era": cluster.era.to_string(),
             "faults": history.fault_count(),
+            "coverage": history.coverage(),
             "added_settings": history.added_settings.iter().map(|(name, value)| (name.clone(), json!(value))).collect::<serde_json::Map<_, _>>(),
             "summary": result.report.headline,
             "details": result.report.lines,
@@ -211,10 +253,12 @@ impl<'a> Printer<'a> {
         if let Some(repeat) = &result.repeat {
             lines.extend(repeat.lines(result.seed));
         }
-        // Without that option there is one failure, whose conclusion names its file.
-        if self.search.keep_going
+        if let Some(found) = result.found.as_ref().filter(|_| !result.outcome.is_failure()) {
+            lines.push(format!("see the whole run with: trial view {}", word(&found.session)));
+        } else if self.search.keep_going
             && let Some(path) = saved_scenario(result)
         {
+            // Without that option there is one failure, whose conclusion names its file.
             lines.push(format!("saved as {}", word(path)));
         }
         lines
@@ -224,25 +268,40 @@ impl<'a> Printer<'a> {
     fn conclusion(&self, result: &SeedResult) -> Vec<String> {
         let (Some(shrinking), Some(found)) = (&result.shrinking, &result.found) else { return Vec::new() };
         let count = fault_count(result);
-        let mut lines = match shrinking {
-            Shrinking::NotTried => Vec::new(),
-            Shrinking::Shrunk(shrunk) => vec![format!("shrunk from {count} to {}", remaining(shrunk))],
-            Shrinking::Interrupted => vec![format!("not shrunk: stopped by {}", interrupt::cause())],
+        let (heading, report, session) = match shrinking {
+            Shrinking::NotTried => (None, &result.report, &found.session),
+            Shrinking::Shrunk(shrunk, run) => {
+                let heading =
+                    format!("shrunk from {count} to {}: {}", remaining(shrunk), run.report.headline);
+                (Some(heading), &run.report, &run.found.session)
+            }
+            Shrinking::Interrupted => (
+                Some(format!("not shrunk: stopped by {}", interrupt::cause())),
+                &result.report,
+                &found.session,
+            ),
             Shrinking::NotRepeated => {
-                vec![format!("not shrunk: the failure did not come back, so the file has all {count}")]
+                let heading =
+                    format!("not shrunk: the failure did not come back, so the file has all {count}");
+                (Some(heading), &result.report, &found.session)
             }
         };
+        let mut lines = Vec::new();
+        if let Some(heading) = heading {
+            lines.push(heading);
+            lines.extend(report.split_lines().0.iter().map(|line| format!("  {line}")));
+        }
         if let Some(again) = &self.again {
             lines.push(match found.scenario.as_ref().or(self.search.own_scenario.as_ref()) {
                 Some(file) => format!("test your fix with: trial test {} {again}", word(file)),
                 None => format!("test your fix with the same options and `--seed {}`", result.seed),
             });
         }
-        lines.push(format!("see the whole run with: trial view {}", word(&found.session)));
+        lines.push(format!("see the whole run with: trial view {}", word(session)));
         lines
     }
 
-    fn add_case(&mut self, result: &SeedResult) {
+    fn add_case(&mut self, result: &SeedResult, coverage: &Coverage) {
         if self.arguments.junit.is_none() {
             return;
         }
@@ -252,7 +311,7 @@ impl<'a> Printer<'a> {
             took: result.took,
             status: Status::Passed,
             headline: result.report.headline.clone(),
-            lines: [self.details(result), self.conclusion(result)].concat(),
+            lines: [self.details(result), coverage::effects(coverage)].concat(),
         };
         if result.fails() {
             case.status = Status::Failed;
@@ -265,20 +324,37 @@ impl<'a> Printer<'a> {
         self.cases.insert(result.seed, case);
     }
 
-    /// Returns the case for the seeds that have not run, if there are any.
+    /// Says why further seeds have not run, if any have not, with the status of their test case.
+    fn rest(&self, results: &Results) -> Option<(Status, String)> {
+        let has_stopped = !self.search.keep_going && results.failed().next().is_some();
+        match results.left {
+            Some(0) => None,
+            left if self.search.is_interrupted() => {
+                let before = left.map_or(String::new(), |left| format!(" before {left} more"));
+                Some((Status::Error, format!("stopped by {}{before}", interrupt::cause())))
+            }
+            Some(left) if has_stopped => {
+                Some((Status::Skipped, format!("--keep-going runs the other {left}")))
+            }
+            Some(left) => Some((Status::Skipped, format!("the budget has ended before {left} more"))),
+            None => None,
+        }
+    }
+
+    /// Returns the case for the seeds that have not run, if there are any, or if shrinking was interrupted.
     fn case_of_rest(&self, results: &Results) -> Option<Case> {
-        let name = format!("{} more seeds", results.left);
+        let name = results.left.map_or("more seeds".to_owned(), |left| format!("{left} more seeds"));
         if self.search.is_interrupted() {
             return Some(Case::other(name, Status::Error, format!("stopped by {}", interrupt::cause())));
         }
-        (results.left > 0).then(|| Case::other(name, Status::Skipped, "--keep-going runs them".to_owned()))
+        self.rest(results).map(|(status, why)| Case::other(name, status, why))
     }
 
     /// Writes the cases of the seeds so far, followed by `last`.
     fn write_junit(&self, last: Option<Case>) -> Result<(), Problem> {
         let Some(path) = &self.arguments.junit else { return Ok(()) };
         let cases: Vec<Case> = self.cases.values().cloned().chain(last).collect();
-        junit::write(path, &self.search.name, &cases)
+        junit::write(path, &self.search.name, &cases, &self.summary)
     }
 }
 
@@ -286,7 +362,7 @@ impl<'a> Printer<'a> {
 fn remaining(Shrunk { faults, repetitions, checks, failures }: &Shrunk<Fault>) -> String {
     let mut text = faults.len().to_string();
     if !faults.is_empty() {
-        let verbs: Vec<&str> = faults.iter().map(|fault| fault.steps[0].verb()).collect();
+        let verbs: Vec<&str> = faults.iter().map(|fault| fault.cell.kind).collect();
         text += &format!(" ({})", verbs.join(", "));
     }
     if *repetitions > 1 {

@@ -125,11 +125,16 @@ impl ServiceFailure {
 
     /// Returns the failure of a service that has stopped advancing a partition, if the run has ended for that reason.
     pub(super) fn of_stall(service: &ServiceHistory, flows: &[Flow]) -> Option<ServiceFailure> {
-        let Some(Ending::Stuck { partition, offset, waited_ms }) = &service.ending else { return None };
-        let stall = format!(
+        let Some(Ending::Stuck { partition, offset, waited_ms, storm }) = &service.ending else {
+            return None;
+        };
+        let mut stall = format!(
             "the service stays behind: it has not advanced {partition} for {}, although the cluster could serve it",
             Span(Micros(waited_ms * 1000))
         );
+        if let Some(errors) = storm {
+            stall += &format!("; in that time it got {errors} errors, in a storm of retries");
+        }
         let is_waiting = |finding: &&Finding| {
             let is_there = |at: Position| {
                 at.place().is_some() && *partition == at.lane.to_string() && at.rank >= *offset

@@ -215,6 +215,7 @@ impl Remarks<'_> {
         let Some(worst) = storms.max_by_key(|series| series.count) else { return };
         let what = match worst.trouble {
             Trouble::Error { api, error } => format!("got {} for {api}", error.name(&self.cluster.era)),
+            Trouble::SlowResponse => "waited long for a response".to_owned(),
             Trouble::Disconnected | Trouble::Outage => "lost a connection".to_owned(),
         };
         let message = format!(
@@ -280,11 +281,16 @@ impl Remarks<'_> {
         let own = || self.cluster.incidents.iter().filter(|incident| incident.instance == Some(instance));
         let exits = own().filter(|incident| matches!(incident.what, What::Exited(_))).count() as u64;
         let is_added = own().next().is_some_and(|first| first.what == What::Added);
+        // The faults of its start can take all the time of an added instance.
+        let mut troubles = self.service.observed.conduct.troubles.iter();
+        let was_hindered = troubles
+            .any(|series| series.instance == instance && !matches!(series.trouble, Trouble::Error { .. }));
         let why = match self.service.observed.conduct.work.get(&instance) {
             _ if exits > 0 => format!("it exited {} by itself", counted(exits, "time", "times")),
             None => "it sent no request".to_owned(),
             // An added instance that has joined has caused its rebalance, even if no partition was left for it.
             Some(work) if is_added && work.is_member => return,
+            Some(_) if is_added && was_hindered => return,
             Some(_) => "it received no record".to_owned(),
         };
         self.add(RemarkKind::IdleInstance, Some(instance), format!("{instance} never worked: {why}"));
@@ -353,6 +359,7 @@ fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &C
         let name = match series.trouble {
             Trouble::Outage => return Provocation::Serious,
             Trouble::Disconnected => "a closed connection",
+            Trouble::SlowResponse => "a slow response",
             Trouble::Error { api, error } => {
                 let name = error.newest_name();
                 if ROUTINE.contains(&name) {

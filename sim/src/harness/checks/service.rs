@@ -312,7 +312,11 @@ impl ServiceVerdict {
             ));
         }
         // Without `--catch-up`, a service counts as stuck only after all its timeouts.
-        if history.plan.has_deadline || !matches!(history.ending, Some(Ending::Stuck { .. })) {
+        let may_need_time = match history.ending {
+            Some(Ending::Stuck { storm, .. }) => history.plan.has_deadline && storm.is_none(),
+            _ => true,
+        };
+        if may_need_time {
             self.notes.push("--catch-up gives the service more time".to_owned());
         }
     }

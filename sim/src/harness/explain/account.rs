@@ -14,6 +14,8 @@ pub(super) const IN_FLIGHT: Micros = Micros(1_000_000);
 pub(super) struct Account {
     /// Positions in the exchanges of the traffic.
     pub shown: Vec<usize>,
+    /// The positions of the writes that have each left a copy of a duplicated record.
+    pub copies: Vec<usize>,
     /// The events that are neither requests nor faults.
     pub events: Vec<Event>,
     /// The time of which all faults are listed. Without it, only those are that may have disturbed a shown request.

@@ -2,16 +2,17 @@
 //! which faults hit it.
 
 use super::account::{AFTERMATH, Account, IN_FLIGHT};
-use super::route::{Route, Touch};
-use super::wording::{Actor, Event, is_forced_expiry, seconds, stall};
+use super::route::{Route, Subject, Touch};
+use super::shape::Shape;
+use super::wording::{Actor, Event, is_forced_expiry, is_injected, seconds, stall};
 use super::{mistake, reported};
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::finding::Finding;
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::named;
-use crate::harness::history::ClusterHistory;
 use crate::harness::history::audit::RecordFailure;
-use crate::harness::history::traffic::{About, Exchange, FaultSpan, Stall, Traffic};
+use crate::harness::history::traffic::{About, Exchange, FaultSpan, Followed, Stall, Traffic};
+use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
 use kafka::collections::SharedSort;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
@@ -28,6 +29,9 @@ const MOST_FAULTS: usize = 2;
 /// The most faults that are listed for a period.
 const MOST_IN_PERIOD: usize = 10;
 
+/// The most faults of a run that are all listed, as those of a shrunk run are.
+const FEW_FAULTS: usize = 6;
+
 /// How long before a disturbed request a fault of the cluster may have begun, to be listed.
 const FAULT_WINDOW: Micros = Micros(15_000_000);
 
@@ -38,28 +42,40 @@ pub(crate) struct Explanation {
     /// What did not happen.
     pub remark: Option<String>,
     /// The request that was the mistake.
-    mistake: Option<String>,
+    pub(super) mistake: Option<String>,
+    /// The time of the last event that concerns the record.
+    #[serde(skip)]
+    focus: Option<Time>,
 }
 
 impl Explanation {
     /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
     pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
-        let Some(finding) = failure.finding.as_ref().filter(|finding| finding.input.is_some()) else {
-            return Some(Explanation::of_process(failure, cluster));
-        };
         let service = cluster.service.as_ref().expect("a failure is about a service");
-        let traffic = cluster.recording.as_ref()?.traffic(&mistake::followed(finding))?;
-        let route = service.plan.is_system().then(|| Route::of(finding, service, cluster));
+        let counted_since = (failure.kind == Kind::Behind).then(|| start_of_stall(service, cluster));
+        let traffic_of =
+            |followed| cluster.recording.as_ref()?.traffic(&Followed { counted_since, ..followed });
+        let Some(finding) = failure.finding.as_ref().filter(|finding| finding.input.is_some()) else {
+            let mut explanation = Explanation::of_process(failure, cluster);
+            if let Some(traffic) = traffic_of(Followed::default()) {
+                explanation.complete(&traffic, cluster);
+            }
+            return Some(explanation);
+        };
+        let traffic = traffic_of(mistake::followed(finding))?;
+        let route = service.plan.is_system().then(|| Route::of(Subject::of(finding), service, cluster));
         let mut explanation = match &route {
             Some(route) if !route.stays_in_kafka() || traffic.followed.place.is_none() => {
-                Explanation { events: route.events(&traffic), remark: route.remark(&traffic), mistake: None }
+                Explanation::of_events(route.events(&traffic), route.remark(&traffic))
             }
             _ => Explanation::within_kafka(failure, finding, route.as_ref(), &traffic, cluster),
         };
-        explanation.events.shared_sort_by_key(|event| event.at);
         if failure.kind == Kind::Behind {
             explanation.add_last_fatal_error(cluster);
+            // The record may have come long after the fault that has stalled the service, but never before it.
+            explanation.focus = counted_since;
         }
+        explanation.complete(&traffic, cluster);
         // A marker is long, and the message of the failure has it.
         if route.is_some() {
             let remark = explanation.remark.as_mut().filter(|remark| !remark.starts_with(&*finding.id));
@@ -69,6 +85,37 @@ impl Explanation {
             }
         }
         Some(explanation)
+    }
+
+    pub(super) fn of_events(mut events: Vec<Event>, remark: Option<String>) -> Explanation {
+        events.shared_sort_by_key(|event| event.at);
+        Explanation { focus: events.last().map(|event| event.at), events, remark, mistake: None }
+    }
+
+    /// Adds what the instances have done in a stall, and all faults of a run that has only a few.
+    fn complete(&mut self, traffic: &Traffic, cluster: &ClusterHistory) {
+        self.events.extend(super::stall::events(traffic, cluster));
+        let is_own_fault = |incident: &&Incident| {
+            is_injected(incident)
+                && !is_consequence(incident, &cluster.incidents)
+                && !is_in_exchange(incident, &self.events)
+        };
+        let incidents =
+            cluster.incidents.iter().filter(is_own_fault).map(|one| Event::of_incident(one, cluster));
+        let of_cluster =
+            traffic.faults.iter().filter(|fault| cluster.is_fault_of_cluster(fault)).map(Event::of_fault);
+        let faults: Vec<Event> = incidents.chain(of_cluster).collect();
+        let has_few = faults.len() <= FEW_FAULTS;
+        for fault in faults.into_iter().filter(|_| has_few) {
+            // An injected error is listed a little before its incident.
+            let is_same = |listed: &Event| {
+                listed.text == fault.text && (listed.at..=listed.at + IN_FLIGHT).contains(&fault.at)
+            };
+            if !self.events.iter().any(is_same) {
+                self.events.push(fault);
+            }
+        }
+        self.events.shared_sort_by_key(|event| event.at);
     }
 
     /// Explains a record whose input and outputs are topics.
@@ -144,15 +191,26 @@ impl Explanation {
         listed.shared_sort_by_key(|incident| incident.at);
         let events = listed.into_iter().map(|incident| Event::of_incident(incident, cluster)).collect();
         let remark = (failure.kind == Kind::KeepsCrashing).then(|| first_without_output(cluster)).flatten();
-        Explanation { events, remark, mistake: None }
+        Explanation::of_events(events, remark)
     }
 
-    fn of_record(mut account: Account, traffic: &Traffic, cluster: &ClusterHistory) -> Explanation {
+    pub(super) fn of_record(
+        mut account: Account,
+        traffic: &Traffic,
+        cluster: &ClusterHistory,
+    ) -> Explanation {
         account.shown.sort_unstable();
         account.shown.dedup();
         let shown: Vec<&Exchange> = account.shown.iter().map(|index| &traffic.exchanges[*index]).collect();
         let mut events: Vec<Event> =
             account.shown.iter().map(|index| Event::of_exchange(*index, traffic, cluster)).collect();
+        for (index, event) in account.shown.iter().zip(&mut events) {
+            if let Shape::Arrow(arrow) = &mut event.shape {
+                arrow.is_mistake = account.mistake.as_ref().is_some_and(|(mistake, _)| mistake == index);
+                arrow.tag =
+                    account.copies.iter().position(|copy| copy == index).map(|it| format!("copy {}", it + 1));
+            }
+        }
         events.append(&mut account.events);
         let mut incidents = incidents_around(&shown, &cluster.incidents);
         if account.shows_earlier_faults
@@ -186,13 +244,12 @@ impl Explanation {
         {
             events.extend(faults_near(first.at, traffic).into_iter().map(Event::of_fault));
         }
-        events.shared_sort_by_key(|event| event.at);
         let mistake = account.mistake.map(|(index, what)| {
             let exchange = &traffic.exchanges[index];
             let api = exchange.api.name_in(&cluster.era);
             format!("{}'s {api} request at {} {what}", Actor::of(exchange, cluster), seconds(exchange.at))
         });
-        Explanation { events, remark: account.remark, mistake }
+        Explanation { mistake, ..Explanation::of_events(events, account.remark) }
     }
 
     /// Leaves out the request that would be the mistake if the service were meant to copy each record once.
@@ -200,17 +257,44 @@ impl Explanation {
         Explanation { mistake: None, ..self }
     }
 
-    /// Returns the time of the last event.
+    /// Returns the time by which the fault that has caused the failure has probably begun.
     pub fn focus(&self) -> Option<Time> {
-        self.events.last().map(|event| event.at)
+        self.focus
     }
 
     pub fn lines(&self) -> Vec<String> {
-        let width = self.focus().map_or(0, |at| seconds(at).len());
+        let width = self.events.last().map_or(0, |last| seconds(last.at).len());
         let events = self.events.iter().map(|event| format!("{:>width$}  {event}", seconds(event.at)));
         let mistake = self.mistake.iter().map(|mistake| format!("the mistake: {mistake}"));
         events.chain(self.remark.clone()).chain(mistake).collect()
     }
+}
+
+/// Returns the time from which a service that stays behind has made no progress.
+fn start_of_stall(service: &ServiceHistory, cluster: &ClusterHistory) -> Time {
+    let waited = match service.ending {
+        Some(Ending::Stuck { waited_ms: millis, .. } | Ending::OutOfTime { waited_ms: Some(millis), .. }) => {
+            Micros(millis * 1000)
+        }
+        _ => service.plan.catch_up,
+    };
+    cluster.ended - waited
+}
+
+/// Returns whether an incident only follows from another: an expiry from the end or the pause of a process, and a kill
+/// from a SIGTERM.
+fn is_consequence(incident: &Incident, all: &[Incident]) -> bool {
+    let is_cause = |other: &Incident| {
+        (other.at, other.instance) == (incident.at, incident.instance)
+            && (other.what.is_ending() || other.what == What::Paused)
+    };
+    incident.what == What::KilledAfterGrace || is_forced_expiry(incident) && all.iter().any(is_cause)
+}
+
+/// Returns whether a fault at a server is already listed, as the end of the sentence about its exchange.
+fn is_in_exchange(incident: &Incident, listed: &[Event]) -> bool {
+    let What::Disturbed { fault, .. } = incident.what else { return false };
+    listed.iter().any(|event| event.at <= incident.at && event.text.ends_with(&fault.to_string()))
 }
 
 /// Names the first record of each input that has no output. A service that keeps crashing may be unable to handle one.
@@ -249,6 +333,7 @@ fn is_disturbed(exchange: &Exchange, account: &Account, incidents: &[Incident]) 
     };
     match (exchange.result, &exchange.about) {
         (Some(Ok(())), About::Produced(produced)) => produced.acks != Acks::All && account.is_lost,
+        (_, About::Jumped { .. }) => true,
         (Some(Ok(())), _) => false,
         (Some(Err(_)), _) => !incidents.iter().any(|incident| has_error_of(exchange, incident)),
         (None, _) => !incidents.iter().any(is_aimed_at_it),
@@ -285,6 +370,7 @@ fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&
         shown.iter().any(|exchange| exchange.instance == incident.instance)
             && (first.at..=latest.at + AFTERMATH).contains(&incident.at)
             && Some(*incident) != refusal
+            && !matches!(incident.what, What::Refused { api, .. } if shown.iter().all(|one| one.api != api))
     });
     let (during, after) = own.split_at(own.partition_point(|incident| incident.at <= latest.at));
     let mut listed = Vec::from_iter(refusal);
@@ -299,8 +385,10 @@ fn incidents_around<'a>(shown: &[&Exchange], incidents: &'a [Incident]) -> Vec<&
             listed.push(added);
         }
     }
-    // Once a write has its response, the end of its process no longer affects it.
-    if !shown.iter().any(|exchange| matches!(exchange.about, About::Produced(_)) && exchange.result.is_some())
+    // Once a write is acknowledged, the end of its process no longer affects it. One that has failed may be retried.
+    if !shown
+        .iter()
+        .any(|exchange| matches!(exchange.about, About::Produced(_)) && exchange.result == Some(Ok(())))
     {
         listed.extend(after.iter().find(|incident| incident.what.is_ending()));
     }

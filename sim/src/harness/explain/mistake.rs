@@ -25,7 +25,12 @@ const MEMBER_SINCE: i16 = 3;
 pub(super) fn followed(finding: &Finding) -> Followed {
     let others =
         if let Breach::Overtaken { by, .. } = &finding.breach { vec![by.clone()] } else { Vec::new() };
-    Followed { id: finding.id.clone(), place: finding.input.and_then(Position::place), others }
+    Followed {
+        id: finding.id.clone(),
+        place: finding.input.and_then(Position::place),
+        others,
+        counted_since: None,
+    }
 }
 
 /// `input` is the place of the finding's record. Its outputs must be topics too.
@@ -169,6 +174,9 @@ impl Selection<'_> {
                 .extend(last(&self.traffic.select(|one| matches!(one.about, About::Acknowledged(_)))));
             return Account { remark: Some(remark), ..account };
         }
+        if let Some(jump) = self.jump().filter(|_| writes.is_empty()) {
+            return self.of_jump(jump, last(&fetches));
+        }
         // A commit is too early only if a fault then keeps the service from writing.
         if commit.is_some_and(|commit| !self.has_fault_until(self.traffic.exchanges[commit].at + AFTERMATH))
             && (self.finding.without_faults.is_none() || !self.has_fault_until(Time::NEVER))
@@ -240,6 +248,63 @@ impl Selection<'_> {
             (None, None, _) => None,
         };
         account
+    }
+
+    /// Returns the Fetch request with which the instance that has moved past the record had left it out.
+    fn jump(&self) -> Option<usize> {
+        let exchanges = &self.traffic.exchanges;
+        let commit = self.traffic.passing_commit();
+        let is_its_jump = |index: &usize| {
+            commit.is_none_or(|commit| {
+                *index < commit && exchanges[*index].instance == exchanges[commit].instance
+            })
+        };
+        let jump = self
+            .traffic
+            .select(|one| matches!(one.about, About::Jumped { .. }))
+            .into_iter()
+            .rfind(is_its_jump)?;
+        // A consumer that has gone back to the record has not left it out.
+        let fetched_later =
+            self.fetch_before(commit.unwrap_or(exchanges.len() - 1)).is_some_and(|fetch| fetch > jump);
+        (!fetched_later).then_some(jump)
+    }
+
+    /// The commit that follows a jump is correct, because it has the consumer's position.
+    fn of_jump(&self, jump: usize, mut shown: Vec<usize>) -> Account {
+        let exchanges = &self.traffic.exchanges;
+        let About::Jumped { to, committed } = exchanges[jump].about else {
+            unreachable!("the request is a jump")
+        };
+        let Exchange { instance, at, .. } = exchanges[jump];
+        let mut starts =
+            self.cluster.incidents.iter().filter(|one| one.instance == instance && one.what == What::Started);
+        let started = starts.rfind(|one| one.at <= at).map_or(Time::ZERO, |one| one.at);
+        let last_before = |end: usize, is_wanted: &dyn Fn(&About) -> bool| {
+            exchanges[..end]
+                .iter()
+                .rposition(|one| one.instance == instance && one.at >= started && is_wanted(&one.about))
+        };
+        let asks_for_committed = |about: &About| matches!(about, About::AskedForCommitted(_));
+        // An application may also ask for the end only to compute its lag.
+        let reset = last_before(jump, &|about| matches!(about, About::AskedForEnd(Some(end)) if *end == to))
+            .filter(|reset| last_before(*reset, &asks_for_committed).is_some());
+        shown.extend(last_before(jump, &asks_for_committed));
+        shown.extend(reset.into_iter().chain([jump]));
+        let id = named(&self.finding.id);
+        let (partition, offset) = self.input;
+        let mut remark = format!("{id} is at offset {offset} of {partition}, and no Produce request had it");
+        if reset.is_some() && committed.is_none() {
+            remark += "; without a committed offset, auto.offset.reset decides where a consumer begins";
+        }
+        let what = match committed {
+            Some(committed) => format!("began after {id}, although the committed offset was {committed}"),
+            None => format!("began after {id}, which was never processed"),
+        };
+        // An application may keep its position outside Kafka, and may have processed the record in an earlier process.
+        let is_established = reset.is_some() || self.fetches().is_empty();
+        let mistake = is_established.then_some((jump, what));
+        Account { shown, remark: Some(remark), mistake, ..Account::default() }
     }
 
     /// Returns the one of `writes` that a broker has acknowledged without appending the record, if there is one.
@@ -327,7 +392,7 @@ impl Selection<'_> {
         } else {
             self.why_processed_again([first, second], fetches[1])
         };
-        Account { shown, mistake, ..Account::default() }
+        Account { shown, copies: vec![first, second], mistake, ..Account::default() }
     }
 
     /// Returns the offset in the request `index`, if it is a commit.

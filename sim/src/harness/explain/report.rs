@@ -34,6 +34,7 @@ const LONGEST_LINE: usize = 200;
 /// The text may quote the user's program, so it must be escaped for the place where it is shown.
 pub(crate) struct Report {
     pub headline: String,
+    /// The lines below the headline. They begin with those of the explanation.
     pub lines: Vec<String>,
     pub explanation: Option<Explanation>,
 }
@@ -86,6 +87,11 @@ impl Report {
             lines.push(format!("warning: {NO_FAULT}"));
         }
         report
+    }
+
+    /// Returns the lines of the explanation, and those that follow them.
+    pub fn split_lines(&self) -> (&[String], &[String]) {
+        self.lines.split_at(self.explanation.as_ref().map_or(0, |explanation| explanation.lines().len()))
     }
 
     fn of_failure(

@@ -3,8 +3,10 @@
 //! Trial knows neither the protocols of the servers nor which service owes which output, so it names no mistake here.
 
 use super::account::{AFTERMATH, IN_FLIGHT};
+use super::shape::{Answer, Party, Shape};
 use super::wording::{Event, is_forced_expiry};
 use crate::harness::checks::finding::{Breach, Finding};
+use crate::harness::checks::named;
 use crate::harness::history::system::ServerExchange;
 use crate::harness::history::traffic::{About, Followed, Traffic};
 use crate::harness::history::{ClusterHistory, Position, ServiceHistory, State, entries_of};
@@ -20,10 +22,26 @@ const AT_EACH_END: usize = 4;
 /// The most incidents that are shown.
 const MOST_INCIDENTS: usize = 6;
 
+/// The id that is followed, and where it should go.
+pub(super) struct Subject<'a> {
+    pub id: &'a str,
+    pub input: Option<Position>,
+    pub outputs: &'a [Dataset],
+    /// Whether it lacks an output, so that the end of a process may have cut its work short.
+    pub is_missing: bool,
+}
+
+impl<'a> Subject<'a> {
+    pub fn of(finding: &'a Finding) -> Subject<'a> {
+        let is_missing = matches!(finding.breach, Breach::Missing { .. });
+        Subject { id: &finding.id, input: finding.input, outputs: &finding.outputs, is_missing }
+    }
+}
+
 /// What is known of one id.
 pub(super) struct Route<'a> {
     id: &'a str,
-    finding: &'a Finding,
+    subject: Subject<'a>,
     service: &'a ServiceHistory,
     cluster: &'a ClusterHistory,
     exchanges: Vec<&'a ServerExchange>,
@@ -53,8 +71,8 @@ fn has(ids: &[Box<str>], id: &str) -> bool {
 }
 
 impl<'a> Route<'a> {
-    pub fn of(finding: &'a Finding, service: &'a ServiceHistory, cluster: &'a ClusterHistory) -> Route<'a> {
-        let id = &*finding.id;
+    pub fn of(subject: Subject<'a>, service: &'a ServiceHistory, cluster: &'a ClusterHistory) -> Route<'a> {
+        let id = subject.id;
         let concerns = |one: &&ServerExchange| {
             let has_no_id = one.sent.is_empty() && one.received.is_empty();
             has(&one.sent, id) || has(&one.received, id) || has_no_id && has(&one.follows, id)
@@ -62,7 +80,7 @@ impl<'a> Route<'a> {
         let mut exchanges: Vec<&ServerExchange> =
             service.observed.system.exchanges.iter().filter(concerns).collect();
         exchanges.sort_by_key(|one| one.at);
-        Route { id, finding, service, cluster, exchanges }
+        Route { id, subject, service, cluster, exchanges }
     }
 
     /// Returns whether the id has gone from a topic to topics within one service, so that Kafka's requests tell all.
@@ -71,7 +89,7 @@ impl<'a> Route<'a> {
             self.service.plan.system.as_ref().is_some_and(|system| system.services.len() == 1);
         has_one_service
             && self.exchanges.is_empty()
-            && self.finding.outputs.iter().all(|output| output.topic().is_some())
+            && self.subject.outputs.iter().all(|output| output.topic().is_some())
     }
 
     /// Returns the events of an id that does not stay in Kafka.
@@ -93,7 +111,7 @@ impl<'a> Route<'a> {
             add(reads(&onward), &onward);
         }
         for exchange in self.shown_exchanges() {
-            events.push(Event { at: exchange.at, actor: None, text: self.in_words(exchange) });
+            events.push(Event::sentence(exchange.at, self.in_words(exchange), self.arrow(exchange)));
             let caller = if let Caller::Instance(caller) = exchange.caller { Some(caller) } else { None };
             touches.extend(caller.into_iter().chain(exchange.callee).map(|instance| (exchange.at, instance)));
         }
@@ -123,7 +141,7 @@ impl<'a> Route<'a> {
 
     /// Returns the traffic of the id's last record in a topic between the input and the outputs, if it has one.
     fn traffic_of_last_hop(&self, traffic: &Traffic) -> Option<Traffic> {
-        let ends = self.finding.outputs.iter().copied().chain(self.finding.input.map(Position::dataset));
+        let ends = self.subject.outputs.iter().copied().chain(self.subject.input.map(Position::dataset));
         let ends: Vec<_> = ends.filter_map(Dataset::topic).collect();
         let writes = traffic.writes(self.id).into_iter().map(|write| traffic.produced(write));
         let mut between = writes.filter(|produced| !ends.contains(&produced.partition.topic));
@@ -134,11 +152,13 @@ impl<'a> Route<'a> {
 
     /// Says what did not happen.
     pub fn remark(&self, traffic: &Traffic) -> Option<String> {
-        let Breach::Missing { .. } = self.finding.breach else { return None };
-        let outputs: Vec<_> = self.finding.outputs.iter().filter_map(|output| output.topic()).collect();
+        if !self.subject.is_missing {
+            return None;
+        }
+        let outputs: Vec<_> = self.subject.outputs.iter().filter_map(|output| output.topic()).collect();
         let mut written =
             traffic.writes(self.id).into_iter().map(|write| traffic.produced(write).partition.topic);
-        if outputs.len() == self.finding.outputs.len() && !written.any(|topic| outputs.contains(&topic)) {
+        if outputs.len() == self.subject.outputs.len() && !written.any(|topic| outputs.contains(&topic)) {
             let names: Vec<&str> = outputs.iter().map(|topic| topic.name()).collect();
             return Some(format!("no Produce request for {} had it", names.join(" or ")));
         }
@@ -189,6 +209,27 @@ impl<'a> Route<'a> {
         }
     }
 
+    fn arrow(&self, exchange: &ServerExchange) -> Shape {
+        let caller = Party::from(exchange.caller);
+        let server = exchange.callee.map_or(Party::Server(exchange.server), Party::Instance);
+        let is_sent = has(&exchange.sent, self.id);
+        let is_received = has(&exchange.received, self.id);
+        let what = if is_sent || is_received { named(self.id) } else { "the next request".to_owned() };
+        let label = exchange.subject.as_ref().map_or(what.clone(), |subject| format!("{what} ({subject})"));
+        let answer = match exchange.hit {
+            Some(Hit::Exchange(fault)) => {
+                let words = fault.to_string();
+                Answer::None(Some(words.split_once(' ').map_or(&*words, |(_, rest)| rest).to_owned()))
+            }
+            _ if exchange.has_reply => Answer::Success(exchange.status.clone()),
+            _ => Answer::None(None),
+        };
+        if is_received && !is_sent {
+            return Shape::arrow(server, caller, label, answer);
+        }
+        Shape::arrow(caller, server, label, answer)
+    }
+
     /// Returns how the command of a feed has ended for the id.
     fn end_of_call(&self) -> Option<Event> {
         let feeds = self.service.plan.feeds().into_iter().filter(|feed| matches!(feed, Dataset::Calls(_)));
@@ -199,11 +240,9 @@ impl<'a> Route<'a> {
             State::Unconfirmed => "fails, so it need not arrive",
             _ => return None,
         };
-        Some(Event {
-            at: call.at,
-            actor: None,
-            text: format!("the command of {} {result}", call.position.dataset()),
-        })
+        let feed = call.position.dataset();
+        let party = if let Dataset::Calls(name) = feed { Some(Party::Feed(name)) } else { None };
+        Some(Event::sentence(call.at, format!("the command of {feed} {result}"), Shape::Note(party)))
     }
 
     /// Returns what has happened to each instance from its first touch on, up to the end of a process that may have cut
@@ -233,7 +272,7 @@ impl<'a> Route<'a> {
         let is_explained =
             !listed.is_empty() || self.exchanges.iter().any(|one| matches!(one.hit, Some(Hit::Exchange(_))));
         let until = last + if is_explained { IN_FLIGHT } else { AFTERMATH };
-        if matches!(self.finding.breach, Breach::Missing { .. })
+        if self.subject.is_missing
             && let Some(end) = after.iter().find(|one| one.what.is_ending() && one.at <= until)
         {
             listed.push(end);

@@ -1,12 +1,14 @@
 //! The sentences of an explanation.
 
+use super::shape::{Answer, Party, Shape};
 use crate::harness::checks::named;
 use crate::harness::checks::remarks::in_seconds;
 use crate::harness::history::ClusterHistory;
-use crate::harness::history::traffic::{About, Exchange, FaultSpan, Traffic};
+use crate::harness::history::traffic::{About, Exchange, FaultSpan, Produced, Traffic};
+use kafka::error::ErrorCode;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use serde::{Serialize, Serializer};
 use simulator::base::nodes::CLIENT_PREFIX;
 use simulator::observers::trace::layout::{counted, offset_range};
@@ -15,6 +17,9 @@ use simulator::simulation::instances::InstanceId;
 use simulator::simulation::system::{Caller, Direction, Transfer};
 use std::fmt;
 use std::sync::Arc;
+
+/// The time from which the wait for a response is worth a mention.
+const SLOW: Micros = Micros(200_000);
 
 /// The subject of a sentence.
 #[derive(Clone, Debug)]
@@ -32,6 +37,14 @@ impl Actor {
         match exchange.instance {
             Some(instance) if cluster.has_instances() => Actor::Instance(instance),
             _ => Actor::Client(exchange.client_id.clone()),
+        }
+    }
+
+    fn party(&self) -> Option<Party> {
+        match self {
+            Actor::Instance(instance) => Some(Party::Instance(*instance)),
+            Actor::Client(id) => Some(Party::Client(Arc::clone(id))),
+            Actor::Test | Actor::Coordinator => None,
         }
     }
 
@@ -63,11 +76,16 @@ pub(crate) struct Event {
     /// `None` if the text is a whole sentence.
     pub actor: Option<Actor>,
     pub text: String,
+    pub(super) shape: Shape,
 }
 
 impl Event {
     pub(super) fn by(actor: Actor, at: Time, text: String) -> Event {
-        Event { at, actor: Some(actor), text }
+        Event { at, shape: Shape::Note(actor.party()), actor: Some(actor), text }
+    }
+
+    pub(super) fn sentence(at: Time, text: String, shape: Shape) -> Event {
+        Event { at, actor: None, text, shape }
     }
 
     pub(super) fn of_incident(incident: &Incident, cluster: &ClusterHistory) -> Event {
@@ -76,11 +94,17 @@ impl Event {
         if is_forced_expiry(incident) {
             text += "; Trial ends this timeout early";
         }
-        Event { at: incident.at, actor: None, text }
+        let party = match incident.what {
+            What::Unavailable { server, .. } => Some(Party::Server(server)),
+            What::Refused { .. } => None,
+            _ => instance.map(Party::Instance),
+        };
+        let shape = if is_injected(incident) { Shape::Fault(party) } else { Shape::Note(party) };
+        Event::sentence(incident.at, text, shape)
     }
 
     pub(super) fn of_fault(fault: &FaultSpan) -> Event {
-        Event { at: fault.at, actor: None, text: format!("the fault {} begins", fault.step) }
+        Event::sentence(fault.at, format!("the fault {} begins", fault.step), Shape::Fault(None))
     }
 
     /// Describes the exchange at a position, with its result.
@@ -94,9 +118,37 @@ impl Event {
             (Some(Ok(())), About::Produced(produced)) if produced.base_offset.is_some() => {
                 format!("{action}, which is acknowledged")
             }
+            (_, About::AskedForCommitted(Some((offset, arrived)))) => {
+                let took = arrived.since(exchange.at);
+                let late = if took >= SLOW { format!(" after {}", in_seconds(took)) } else { String::new() };
+                let offset = if offset.0 < 0 { "none".to_owned() } else { offset.to_string() };
+                format!("{action}, and gets {offset}{late}")
+            }
+            (_, About::AskedForEnd(Some(offset))) => format!("{action}, and gets {offset}"),
             _ => action,
         };
-        Event::by(Actor::of(exchange, cluster), exchange.at, text)
+        let actor = Actor::of(exchange, cluster);
+        let client = actor.party().expect("a request has a sender");
+        let broker = Party::Broker(Arc::clone(&exchange.broker));
+        let label = format!("{} {}", exchange.api.name_in(&cluster.era), argument(&exchange.about, traffic));
+        let answer = match &exchange.about {
+            About::Produced(Produced { base_offset: Some(base), index, .. }) => {
+                Answer::Success(Some(format!("offset {}", *base + *index)))
+            }
+            About::AskedForCommitted(Some((offset, _))) | About::AskedForEnd(Some(offset)) => {
+                Answer::Success(Some(format!("offset {offset}")))
+            }
+            _ if traffic.passing_commit() == Some(index) && exchange.result.is_none() => {
+                Answer::Success(Some("stored".to_owned()))
+            }
+            _ => answer(exchange.result, cluster),
+        };
+        let is_delivery = matches!(exchange.about, About::Fetched { .. } | About::Acquired(_));
+        let (from, to) = if is_delivery { (broker, client) } else { (client, broker) };
+        Event {
+            shape: Shape::arrow(from, to, label.trim_end().to_owned(), answer),
+            ..Event::by(actor, exchange.at, text)
+        }
     }
 }
 
@@ -120,6 +172,45 @@ pub(super) fn is_forced_expiry(incident: &Incident) -> bool {
     matches!(incident.what, What::Evicted { .. } | What::TimedOut { .. })
 }
 
+/// Returns whether Trial has caused an incident, and neither the instance itself nor its supervision.
+pub(super) fn is_injected(incident: &Incident) -> bool {
+    !matches!(incident.what, What::Started | What::Resumed | What::Stopped(_) | What::Exited(_))
+}
+
+pub(super) fn answer(result: Option<Result<(), ErrorCode>>, cluster: &ClusterHistory) -> Answer {
+    match result {
+        Some(Ok(())) => Answer::Success(None),
+        Some(Err(error)) => Answer::Error(error.name(&cluster.era).to_owned()),
+        None => Answer::None(None),
+    }
+}
+
+/// Returns what follows the name of a request's API in a diagram.
+fn argument(about: &About, traffic: &Traffic) -> String {
+    let id = named(&traffic.followed.id);
+    let partition = || traffic.followed.place.expect("only a record with a place is read").0;
+    match about {
+        About::Fetched { first, last, .. } => {
+            format!("{id} ({}, {})", partition(), offset_range(first.0, last.0))
+        }
+        About::FetchedBeyond(from) | About::Jumped { to: from, .. } => {
+            format!("from offset {from}, after {id}")
+        }
+        About::AskedForCommitted(_) => partition().to_string(),
+        About::AskedForEnd(_) => format!("{}, latest", partition()),
+        About::Acquired(count) => format!("{id}, delivery {count}"),
+        About::Acknowledged(kind) => format!("{id} {}", StateCause::Acknowledged(*kind).name()),
+        About::Produced(produced) => format!("{} to {}", named(&produced.id), produced.partition),
+        About::Committed { offset, .. } if traffic.followed.place.is_some_and(|(_, own)| own < *offset) => {
+            format!("offset {offset}, past {id}")
+        }
+        About::Committed { offset, .. } => format!("offset {offset}"),
+        About::Ended { is_commit: true, .. } => "commit".to_owned(),
+        About::Ended { is_commit: false, .. } => "ABORT".to_owned(),
+        About::Initialized => String::new(),
+    }
+}
+
 fn action(about: &About, traffic: &Traffic) -> String {
     let place = || traffic.followed.place.expect("only a record with a place is read");
     match about {
@@ -127,6 +218,15 @@ fn action(about: &About, traffic: &Traffic) -> String {
             format!("fetches {}, {}", place().0, offset_range(first.0, last.0))
         }
         About::FetchedBeyond(from) => format!("fetches {} from offset {from}", place().0),
+        About::Jumped { to, committed } => {
+            let from = committed
+                .map_or(String::new(), |committed| format!(" from the committed offset {committed}"));
+            format!("JUMPS{from} to offset {to} of {}", place().0)
+        }
+        About::AskedForCommitted(_) => {
+            format!("asks for the committed offset of {} (OffsetFetch)", place().0)
+        }
+        About::AskedForEnd(_) => format!("asks for the end of {} (ListOffsets)", place().0),
         About::Acquired(count) => {
             let (partition, offset) = place();
             format!("acquires offset {offset} of {partition}, with delivery count {count}")

@@ -1,118 +1,77 @@
-//! The random faults of `--chaos`. Each is a list of steps that injects the fault, waits, and ends it again.
+//! Chooses the random faults of `--chaos` among those that are possible.
 //!
-//! A fault of the cluster depends only on the profile, the seed, its number, and the cluster's nodes and release. It
-//! therefore names no topic and no client. The fault generators of `trial explore` need both.
+//! The faults come in episodes: one fault, and up to three that are armed just before it. A fed service gets those of
+//! its seed's theme. Two episodes in three take the next cell of the seed's share that the run has not had, and the
+//! third draws a cell by its weight, because a fault shows a bug only at some moments. Other runs always draw.
 
-use super::application::{self, Circumstances, Usage};
+use super::candidate::{Candidate, Recovery, Use};
 use super::chaos::Chaos;
-use super::outages;
+use super::circumstances::Circumstances;
+use super::machines::Machines;
+use super::operators::Operators;
 use super::profile::Profile;
 use super::servers::Servers;
-use super::steps::{self, CLIENTS, Direction, link, node, requests, restart};
-use crate::harness::plan::{ServicePlan, Setup};
+use super::steps::{duration, seconds, to_instance, wait};
+use super::theme::{Share, Theme};
+use super::{errors, messages, outages, processes};
+use crate::harness::history::coverage::{Cell, Target};
+use crate::harness::plan::{RemarkKind, ServicePlan, Setup};
 use crate::host::Clock;
-use kafka::era::Release;
-use kafka::messages::ApiKey;
+use kafka::ids::Topic;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::condition::Condition;
-use simulator::scenarios::eras::has_quorum;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::{
-    Between, Delay, DiskStep, Fault as DiskFault, Messages, PowerOff, RunUntil, Step, SurvivesWord,
-};
+use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::{Draw, Draws, Purpose};
 use simulator::search::explore::profile::Profile as ClusterProfile;
 use simulator::simulation::instances::InstanceId;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Kind {
-    Kill,
-    Pause,
-    Shutdown,
-    /// The controller treats a running broker as dead.
-    Fence,
-    /// A broker's machine loses power, with all unflushed writes.
-    PowerOff,
-    /// A broker's machine loses power just after its page cache was written to disk.
-    PowerOffAfterSync,
-    SlowDisk,
-    /// A broker is cut from the other brokers and from ZooKeeper or the controllers, but not from clients.
-    Isolate,
-    /// The link between two brokers is cut, in one direction or both.
-    CutBrokers,
-    /// The Fetch requests of one broker are held.
-    HoldReplication,
-    CutClients,
-    ResetClients,
-    /// The requests of clients to one broker, or the responses, are delayed.
-    DelayClients,
-    /// A few responses to clients are dropped, so that the clients do not learn what the broker has done.
-    DropResponses(ApiKey),
-    /// The heartbeats of group members are held.
-    HoldHeartbeats,
-    /// Another broker may become the controller. ZooKeeper only.
-    MoveController,
-    KillController,
-    PauseController,
-    IsolateController,
-}
+/// The most faults that are armed in addition to the first one of an episode.
+const MOST_COMPANIONS: usize = 2;
 
-/// How often each profile chooses each kind of fault. The columns are `elections`, `durability`, `network`,
-/// `everything`, `groups`, `clients`, `quorum` and `transactions`.
-const WEIGHTS: &[(Kind, [u32; 8])] = &[
-    (Kind::Kill, [6, 2, 0, 6, 3, 1, 2, 3]),
-    (Kind::Pause, [4, 0, 0, 3, 2, 1, 1, 2]),
-    (Kind::Shutdown, [4, 0, 0, 3, 2, 1, 2, 2]),
-    (Kind::Fence, [4, 1, 0, 3, 2, 1, 2, 2]),
-    (Kind::PowerOff, [0, 10, 0, 0, 0, 0, 0, 0]),
-    (Kind::PowerOffAfterSync, [0, 0, 0, 2, 0, 0, 0, 0]),
-    (Kind::SlowDisk, [0, 2, 0, 1, 0, 0, 0, 0]),
-    (Kind::Isolate, [3, 0, 5, 3, 0, 0, 0, 0]),
-    (Kind::CutBrokers, [0, 0, 5, 2, 0, 0, 0, 0]),
-    (Kind::HoldReplication, [2, 2, 2, 2, 0, 0, 0, 0]),
-    (Kind::CutClients, [0, 0, 4, 2, 3, 4, 0, 2]),
-    (Kind::ResetClients, [0, 0, 3, 2, 2, 4, 0, 2]),
-    (Kind::DelayClients, [0, 0, 4, 2, 2, 4, 0, 2]),
-    (Kind::DropResponses(ApiKey::Produce), [0, 0, 2, 3, 0, 6, 0, 3]),
-    (Kind::DropResponses(ApiKey::Fetch), [0, 0, 1, 1, 1, 2, 0, 0]),
-    (Kind::DropResponses(ApiKey::OffsetCommit), [0, 0, 0, 1, 6, 2, 0, 0]),
-    (Kind::DropResponses(ApiKey::Heartbeat), [0, 0, 0, 0, 2, 0, 0, 0]),
-    (Kind::DropResponses(ApiKey::EndTxn), [0, 0, 0, 1, 0, 1, 0, 8]),
-    (Kind::DropResponses(ApiKey::TxnOffsetCommit), [0, 0, 0, 0, 0, 0, 0, 2]),
-    (Kind::HoldHeartbeats, [0, 0, 0, 1, 4, 0, 0, 0]),
-    (Kind::MoveController, [3, 0, 0, 1, 0, 0, 0, 0]),
-    (Kind::KillController, [2, 0, 0, 1, 0, 0, 8, 0]),
-    (Kind::PauseController, [1, 0, 0, 1, 0, 0, 5, 0]),
-    (Kind::IsolateController, [0, 0, 2, 1, 0, 0, 5, 0]),
-];
+/// About how many cells of its share a seed tries. The next round begins after those.
+const CELLS_OF_SEED: u64 = 7;
 
-/// How often a fault is drawn until one is allowed, and the distance between the numbers of those draws.
-const MOST_ATTEMPTS: u32 = 200;
-const ATTEMPT_DISTANCE: u32 = 1 << 24;
+/// The shortest feed after which a run may go on for minutes.
+const SHORTEST_PATIENT_FEED: Micros = Micros(30_000_000);
+
+/// The time that an episode leaves for the pause before the last one, and for the service's recovery.
+const ROOM_FOR_LAST: Micros = Micros(5_000_000);
 
 /// The random faults for one cluster.
 #[derive(Clone)]
 pub(crate) struct Generator {
     chaos: Chaos,
     draws: Draws,
-    kinds: Vec<(Kind, u32)>,
-    brokers: Vec<String>,
-    /// The KRaft controllers that are not also brokers.
-    controllers: Vec<String>,
-    has_zookeeper: bool,
-    /// How many of ten faults reach the application's own code.
-    for_application: u64,
+    share: Share,
+    machines: Machines,
+    broker_ids: Vec<i32>,
+    /// The service, if it is fed and has the faults of an application.
+    fed: Option<ServicePlan>,
+    clock: Clock,
     /// The instances that faults may hit.
     pub(super) instances: Vec<InstanceId>,
     /// The services that have a port of the machine, and therefore only one instance.
     pub(super) single: Vec<PartName>,
     killable: Vec<PartName>,
-    /// How long a fault may last that is meant to reach the clients' default timeouts.
-    longest_outage: Micros,
 }
+
+/// Which episode is wanted.
+pub(super) struct Turn<'a> {
+    pub number: u32,
+    /// The cells of the run's earlier faults.
+    pub tried: &'a BTreeSet<Cell>,
+    /// The time in which faults may still begin.
+    pub time_left: Micros,
+    /// Whether no fault may restart a process or give its partitions to another.
+    pub spares_processes: bool,
+}
+
+/// The faults of an episode, in the order of their steps.
+pub(super) type Episode = Vec<Candidate>;
 
 impl Generator {
     /// Returns the faults of a profile, or `None` for the profile `none`.
@@ -125,30 +84,25 @@ impl Generator {
         ready: &ValidScenario,
         clock: Clock,
     ) -> Result<Option<Generator>, Problem> {
-        let (profile, for_application) = match chaos.profile {
-            Profile::Cluster(profile) => (profile, 0),
-            Profile::Application => (ClusterProfile::Everything, 10),
-            Profile::Services => (ClusterProfile::Everything, 8),
+        let machines = match chaos.profile {
+            Profile::Cluster(profile) => Machines::new(profile, ready, &setup.era)?,
+            Profile::Application | Profile::Services => {
+                Machines::new(ClusterProfile::Everything, ready, &setup.era)?.without_blind_faults()
+            }
             Profile::None => return Ok(None),
         };
-        let era = &setup.era;
-        let service = ServicePlan::of(ready);
+        let service = ServicePlan::of(ready).filter(|service| !service.is_test());
         let system = service.as_ref().and_then(|service| service.system.clone()).unwrap_or_default();
         let listening = system.services.iter().filter(|service| service.listens && clock == Clock::Real);
-        let has_zookeeper = !has_quorum(ready.scenario(), era);
-        let mut faults = Generator {
+        Ok(Some(Generator {
             chaos: chaos.clone(),
             draws: Draws::new(setup.seed),
-            kinds: Vec::new(),
-            brokers: ready.names.brokers.iter().map(|broker| broker.name.clone()).collect(),
-            controllers: if has_zookeeper { Vec::new() } else { ready.names.controllers.clone() },
-            has_zookeeper,
-            for_application,
-            instances: service
-                .iter()
-                .filter(|service| !service.is_test())
-                .flat_map(|service| service.instances.clone())
-                .collect(),
+            share: Share::of(setup.seed),
+            machines,
+            broker_ids: ready.names.brokers.iter().map(|broker| broker.id).collect(),
+            instances: service.iter().flat_map(|service| service.instances.clone()).collect(),
+            fed: service.filter(|service| service.is_fed() && chaos.profile.reaches_application()),
+            clock,
             single: listening.map(|service| service.name).collect(),
             killable: system
                 .servers
@@ -156,260 +110,241 @@ impl Generator {
                 .filter(|server| server.killable)
                 .map(|server| server.name)
                 .collect(),
-            longest_outage: service
-                .filter(|service| service.is_fed() && for_application > 0 && clock == Clock::Virtual)
-                .map_or(Micros::ZERO, |service| Micros(service.span.0 / 2)),
-        };
-        let lacks = |api: ApiKey| api.newest_version(era.release).is_none();
-        let needs = match profile {
-            ClusterProfile::Quorum if faults.controllers.is_empty() => Some("separate KRaft controllers"),
-            ClusterProfile::Transactions if lacks(ApiKey::EndTxn) => Some("transactions"),
-            _ => None,
-        };
-        if let Some(needs) = needs {
-            let problem = format!("`--chaos {}` needs a cluster with {needs}", profile.name());
-            return Err(Problem::new(problem).help("choose another profile, or a newer release with `--era`"));
-        }
-        let weights = WEIGHTS.iter().map(|(kind, weights)| (*kind, weights[profile as usize]));
-        let kinds = weights.filter(|(kind, weight)| *weight > 0 && faults.is_possible(*kind, era.release));
-        faults.kinds = kinds.collect();
-        Ok(Some(faults))
+        }))
     }
 
-    fn is_possible(&self, kind: Kind, release: Release) -> bool {
-        match kind {
-            Kind::CutBrokers | Kind::HoldReplication => self.brokers.len() > 1,
-            Kind::DropResponses(api) => api.newest_version(release).is_some(),
-            Kind::MoveController => self.has_zookeeper,
-            Kind::KillController | Kind::PauseController | Kind::IsolateController => {
-                !self.controllers.is_empty()
-            }
-            _ => true,
-        }
+    /// Returns the topics that a fed service is meant to read.
+    pub(super) fn inputs(&self) -> Vec<Topic> {
+        self.fed.as_ref().map_or(Vec::new(), ServicePlan::inputs)
     }
 
-    /// Returns the time between the end of the previous fault and the start of fault `number`.
+    fn draw(&self, number: u32) -> Draw {
+        self.draws.about(Purpose::Fault, number)
+    }
+
+    /// Returns the time between the end of the previous episode and the start of episode `number`.
     pub(super) fn pause_before(&self, number: u32) -> Micros {
-        let (least, most) = if self.for_application == 0 { (1_500, 4_500) } else { (1_000, 3_000) };
-        Micros(self.draws.about(Purpose::Fault, number).between(0, least, most) * 1000)
+        let (least, most) =
+            if self.chaos.profile.reaches_application() { (1_000, 3_000) } else { (1_500, 4_500) };
+        Micros(self.draw(number).between(0, least, most) * 1000)
     }
 
     /// Returns a random part of [`Generator::pause_before`].
     pub(super) fn rest_of_pause_before(&self, number: u32) -> Micros {
-        Micros(
-            self.draws.about(Purpose::Fault, number).between(12, 1, self.pause_before(number).millis())
-                * 1000,
-        )
+        Micros(self.draw(number).between(12, 1, self.pause_before(number).millis()) * 1000)
     }
 
-    /// Returns the steps of fault `number`, unless the clients have not yet done anything that it could be aimed at.
-    /// While the service `is_stalled`, no fault is chosen that could end its stall.
-    pub(super) fn steps(
-        &self,
-        number: u32,
-        circumstances: &Circumstances<'_>,
-        is_stalled: bool,
-    ) -> Option<Vec<Step>> {
-        let name = format!("chaos-{}", number + 1);
-        for attempt in 0..MOST_ATTEMPTS {
-            let draw = self.draws.about(Purpose::Fault, number.wrapping_add(attempt * ATTEMPT_DISTANCE));
-            let steps = self.draw_steps(draw, &name, circumstances)?;
-            if self.chaos.allows(&steps) && !(is_stalled && steps.iter().any(may_end_stall)) {
-                return Some(steps);
-            }
-        }
-        None
-    }
-
-    fn draw_steps(&self, draw: Draw, name: &str, circumstances: &Circumstances<'_>) -> Option<Vec<Step>> {
-        if let Some(outage) = outages::steps(draw, self.longest_outage, &self.brokers, &self.instances) {
-            return Some(outage);
-        }
-        let servers = Servers {
-            usage: &circumstances.usage.servers,
-            killable: &self.killable,
-            may_expire: circumstances.may_expire(),
-            now: circumstances.now,
+    /// Returns whether the run may go on for minutes after its feed. Those cost almost nothing in virtual time, unless
+    /// the user has set a limit that the service would then miss.
+    fn is_patient(&self) -> bool {
+        let has_limit = |service: &ServicePlan| {
+            service.has_deadline || service.strictness.remarks.contains(&RemarkKind::Delay)
         };
-        if self.for_application > 0
-            && draw.one_in(20, 2)
-            && let Some(at_server) = servers.steps(draw)
-        {
-            return Some(at_server);
+        let is_long = |service: &ServicePlan| service.span >= SHORTEST_PATIENT_FEED;
+        self.clock == Clock::Virtual
+            && self.fed.as_ref().is_some_and(|service| is_long(service) && !has_limit(service))
+    }
+
+    /// Returns all faults that the options allow now, with the details that they would have in episode `number`.
+    pub(super) fn candidates(&self, number: u32, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+        let draw = self.draw(number);
+        let name = format!("chaos-{}", number + 1);
+        let mut all = Vec::new();
+        if self.chaos.profile.reaches_application() {
+            let servers = Servers {
+                usage: &circumstances.usage.servers,
+                killable: &self.killable,
+                may_expire: circumstances.may_expire(),
+                now: circumstances.now,
+            };
+            all.extend(processes::candidates(draw, circumstances));
+            all.extend(errors::candidates(draw, &self.chaos, circumstances));
+            all.extend(messages::candidates(draw, circumstances));
+            all.extend(servers.candidates(draw));
         }
-        if draw.in_ten(9, self.for_application)
-            && let Some(aimed) = application::steps(draw, name, circumstances)
-        {
-            return Some(aimed);
+        if let Some(service) = &self.fed {
+            all.extend(self.of_fed_service(service, draw, &name, circumstances));
         }
-        if self.for_application == 10 {
+        all.extend(self.machines.candidates(draw, &name, circumstances.usage));
+        all.retain(|one| self.chaos.allows(&one.steps) && (one.usage != Use::Last || self.is_patient()));
+        if self.chaos.profile == Profile::Application {
+            all.retain(|one| one.theme != Theme::Cluster);
+        }
+        let causes: Vec<Use> = all.iter().map(|one| one.usage).collect();
+        all.retain(
+            |one| !matches!(one.usage, Use::Disturbs(recovery) if !causes.contains(&Use::Causes(recovery))),
+        );
+        all
+    }
+
+    fn of_fed_service(
+        &self,
+        service: &ServicePlan,
+        draw: Draw,
+        name: &str,
+        circumstances: &Circumstances<'_>,
+    ) -> Vec<Candidate> {
+        let operators = Operators {
+            service,
+            chaos: &self.chaos,
+            circumstances,
+            brokers: &self.broker_ids,
+            is_patient: self.is_patient(),
+            draw,
+        };
+        let cause = |recovery| match recovery {
+            Recovery::Start => processes::add_instance(draw, circumstances),
+            _ if self.chaos.profile == Profile::Application => None,
+            Recovery::Leaders => operators.move_inputs(),
+            Recovery::Coordinator => operators.move_groups(),
+        };
+        let mut all = messages::overtaken_recoveries(name, &cause, circumstances);
+        all.extend(operators.candidates());
+        all.extend(operators.rejection());
+        if self.clock == Clock::Virtual {
+            let outages =
+                |longest| outages::candidates(draw, longest, &self.machines.brokers, &self.instances);
+            all.extend(outages(Micros(service.span.0 / 2)));
+            all.extend(
+                outages(Micros(u64::MAX)).into_iter().map(|one| Candidate { usage: Use::Last, ..one }),
+            );
+        }
+        all
+    }
+
+    /// Chooses an episode among `all` candidates. Returns `None` if none of them fits the turn.
+    pub(super) fn episode(&self, all: &[Candidate], turn: &Turn<'_>) -> Option<Episode> {
+        let draw = self.draw(turn.number);
+        let mut all: Vec<&Candidate> = all.iter().collect();
+        if turn.spares_processes {
+            all.retain(|one| {
+                matches!(one.usage, Use::Alone | Use::Causes(_)) && !one.steps.iter().any(may_end_stall)
+            });
+        } else if let Some(last) = self.last_episode(&all, turn) {
+            return Some(last);
+        }
+        all.retain(|one| one.usage != Use::Last);
+        if self.is_patient() && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
+            all.retain(|one| duration(&one.steps) + ROOM_FOR_LAST <= turn.time_left);
+        }
+        let pool = self.pool(&all, turn);
+        let is_drawn = self.fed.is_none() || turn.number % 3 == 2;
+        let untried = untried(&pool, self.share, CELLS_OF_SEED, turn);
+        let first = untried.first().copied().filter(|_| !is_drawn).or_else(|| weighed(draw, 1, &pool))?;
+        let armed = |one: &Candidate| Candidate { steps: one.steps[..1].to_vec(), ..one.clone() };
+        match first.usage {
+            Use::Disturbs(recovery) => {
+                let mut episode = vec![armed(first)];
+                episode.extend(companions(first, first.usage, &untried).into_iter().map(armed));
+                all.retain(|one| one.usage == Use::Causes(recovery));
+                episode.push(weighed(draw, 20, &all)?.clone());
+                Some(episode)
+            }
+            _ if first.theme == Theme::Errors && self.fed.is_some() => {
+                let companions = companions(first, Use::Mild, &untried).into_iter().map(armed);
+                Some(companions.chain([first.clone()]).collect())
+            }
+            _ => Some(vec![first.clone()]),
+        }
+    }
+
+    /// Returns the candidates among which an episode's first fault is chosen.
+    fn pool<'a>(&self, all: &[&'a Candidate], turn: &Turn<'_>) -> Vec<&'a Candidate> {
+        let select = |is_wanted: &dyn Fn(&Candidate) -> bool| {
+            let some: Vec<&Candidate> = all.iter().copied().filter(|one| is_wanted(one)).collect();
+            (!some.is_empty()).then_some(some)
+        };
+        let theme = self.share.theme;
+        let pool = if self.fed.is_none() {
+            let is_of_cluster = !self.draw(turn.number).in_ten(9, 8);
+            select(&|one| (one.theme == Theme::Cluster) == is_of_cluster)
+        } else {
+            // Every second episode of a system is at one of its servers.
+            let has_kills = matches!(theme, Theme::Crashes | Theme::Starts);
+            let is_at_server = |one: &Candidate| matches!(one.cell.target(), Some(Target::Server(_)));
+            select(&|one| {
+                turn.number.is_multiple_of(2)
+                    && is_at_server(one)
+                    && (one.theme == Theme::Crashes) == has_kills
+            })
+            .or_else(|| select(&|one| one.theme == theme && !is_at_server(one)))
+        };
+        pool.unwrap_or_else(|| all.to_vec())
+    }
+
+    /// Returns the episode that outlasts the feed, if it is time for that and the seed has one.
+    fn last_episode(&self, all: &[&Candidate], turn: &Turn<'_>) -> Option<Episode> {
+        let theme = self.share.theme;
+        // Records must still be fed when a broker's session has expired, and others have taken over its partitions.
+        let begins_within = seconds(if theme == Theme::Cluster { 14 } else { 7 });
+        if turn.time_left > begins_within {
             return None;
         }
-        Some(self.of_cluster(draw, name, circumstances.usage))
+        let ends_with_outage = self.share.ends_with_outage();
+        let is_wanted = |one: &&Candidate| {
+            let is_outage = one.cell.moment.is_none();
+            one.usage == Use::Last && one.theme == theme && is_outage == ends_with_outage
+        };
+        let pool: Vec<&Candidate> = all.iter().copied().filter(is_wanted).collect();
+        if !ends_with_outage {
+            // The seed that ends with an outage takes no share of these faults.
+            let share =
+                Share { count: self.share.count - usize::from(theme == Theme::Cluster), ..self.share };
+            return Some(vec![(*untried(&pool, share, 1, turn).first()?).clone()]);
+        }
+        // Only here must a group wait for the real session timeout of a killed member.
+        let draw = self.draw(turn.number);
+        let kill = vec![Step::KillInstance(to_instance(draw.of(3, &self.instances))), wait(seconds(3))];
+        let kill = self.chaos.allows(&kill).then(|| Candidate::at_any_time(theme, 1, kill));
+        Some(kill.into_iter().chain([weighed(draw, 1, &pool)?.clone()]).collect())
     }
+}
 
-    fn of_cluster(&self, draw: Draw, name: &str, usage: &Usage) -> Vec<Step> {
-        let kind = draw.weighed(1, &self.kinds);
-        let index = draw.up_to(2, self.brokers.len() as u64 - 1) as usize;
-        let broker = self.brokers[index].as_str();
-        let controller = || draw.of(3, &self.controllers);
-        let span = duration(kind, draw);
-        let wait = || steps::wait(span);
-        let named = |messages| Messages { name: Some(name.to_owned()), ..messages };
-        let until_released = |rule| vec![rule, wait(), Step::Release(name.to_owned())];
-        let isolate =
-            |server: &str| steps::cut(link(&[server], &self.servers_but(server)), Direction::Both, span);
-        let pause = |server: &str| vec![Step::Pause(node(server)), wait(), Step::Resume(node(server))];
-        let restart_after = |stop: &[Step]| [stop, &[wait()], &restart(broker, self.has_zookeeper)].concat();
-        let disk = |fault| Step::Disk(DiskStep { at: node(broker), fault });
-        let power_off = || Step::PowerOff(PowerOff { node: node(broker), survives: SurvivesWord::Nothing });
-        match kind {
-            Kind::Kill => restart_after(&[Step::Kill(node(broker))]),
-            Kind::Pause => pause(broker),
-            Kind::Shutdown => {
-                let condition = Condition::Not(Box::new(Condition::Alive(node(broker))));
-                let until_down =
-                    Step::RunUntil(RunUntil { condition, within: Some(Span(steps::seconds(60))) });
-                vec![Step::Shutdown(node(broker)), until_down, wait(), Step::Restart(node(broker))]
-            }
-            Kind::Fence => vec![Step::Fence(node(broker)), wait()],
-            Kind::PowerOff => restart_after(&[power_off()]),
-            Kind::PowerOffAfterSync => restart_after(&[disk(DiskFault::WrittenBack), power_off()]),
-            Kind::SlowDisk => vec![disk(DiskFault::Slow(100)), wait(), disk(DiskFault::Slow(1))],
-            Kind::Isolate => isolate(broker),
-            Kind::CutBrokers => {
-                let distance = draw.between(3, 1, self.brokers.len() as u64 - 1) as usize;
-                let other = &self.brokers[(index + distance) % self.brokers.len()];
-                let direction = if draw.one_in(4, 2) { Direction::OneWay } else { Direction::Both };
-                steps::cut(link(&[broker], &[other]), direction, span)
-            }
-            Kind::HoldReplication => until_released(Step::Hold(named(requests(ApiKey::Fetch, broker)))),
-            Kind::CutClients => steps::cut(link(&[CLIENTS], &[broker]), Direction::Both, span),
-            Kind::ResetClients => {
-                vec![Step::Reset(Between { between: [node(CLIENTS), node(broker)] }), wait()]
-            }
-            Kind::DelayClients => until_released(Step::Delay(Delay {
-                api: None,
-                from: Some(node(CLIENTS)),
-                to: Some(node(broker)),
-                response: draw.one_in(4, 2),
-                count: None,
-                name: Some(name.to_owned()),
-                by: Span(Micros::from_millis(draw.of(3, &[100, 500, 2000]))),
-            })),
-            Kind::DropResponses(api) => until_released(Step::Drop(Messages {
-                response: true,
-                count: Some(draw.between(3, 1, 3) as u32),
-                ..named(requests(usage.counterpart(api), CLIENTS))
-            })),
-            Kind::HoldHeartbeats => {
-                until_released(Step::Hold(named(requests(usage.counterpart(ApiKey::Heartbeat), CLIENTS))))
-            }
-            Kind::MoveController => vec![Step::DeleteZnode("/controller".to_owned()), wait()],
-            Kind::KillController => {
-                vec![Step::Kill(node(&controller())), wait(), Step::Restart(node(&controller()))]
-            }
-            Kind::PauseController => pause(&controller()),
-            Kind::IsolateController => isolate(&controller()),
+/// Returns the candidates that the run has not had, in the order in which a seed tries them: its own share of the pool
+/// first. Each round begins `cells_of_seed` further.
+fn untried<'a>(
+    pool: &[&'a Candidate],
+    share: Share,
+    cells_of_seed: u64,
+    turn: &Turn<'_>,
+) -> Vec<&'a Candidate> {
+    let Share { count, position, round, .. } = share;
+    let mut sorted = pool.to_vec();
+    sorted.sort_by_key(|one| Reverse(one.weight));
+    let mut order = Vec::new();
+    for offset in 0..count {
+        let mut part: Vec<_> =
+            sorted.iter().copied().skip((position + offset) % count).step_by(count).collect();
+        let begins_at = round.wrapping_mul(cells_of_seed).checked_rem(part.len() as u64).unwrap_or(0);
+        part.rotate_left(begins_at as usize);
+        order.append(&mut part);
+    }
+    order.retain(|one| !turn.tried.contains(&one.cell));
+    order
+}
+
+fn weighed<'a>(draw: Draw, place: usize, pool: &[&'a Candidate]) -> Option<&'a Candidate> {
+    let weights: Vec<(&Candidate, u32)> = pool.iter().map(|one| (*one, one.weight)).collect();
+    (!weights.is_empty()).then(|| draw.weighed(place, &weights))
+}
+
+/// Returns the first of the `untried` faults with a `usage` that are aimed at other requests than `first` and each
+/// other.
+fn companions<'a>(first: &Candidate, usage: Use, untried: &[&'a Candidate]) -> Vec<&'a Candidate> {
+    let mut chosen: Vec<&Candidate> = Vec::new();
+    for one in untried.iter().filter(|one| one.usage == usage) {
+        let is_taken = chosen.iter().chain([&first]).any(|other| other.cell.target() == one.cell.target());
+        if !is_taken && chosen.len() < MOST_COMPANIONS {
+            chosen.push(one);
         }
     }
-
-    /// Returns the names of the brokers, the controllers and ZooKeeper.
-    fn servers(&self) -> impl Iterator<Item = &str> {
-        let zookeeper = self.has_zookeeper.then_some("zookeeper");
-        self.brokers.iter().chain(&self.controllers).map(String::as_str).chain(zookeeper)
-    }
-
-    fn servers_but(&self, node: &str) -> Vec<&str> {
-        let others: Vec<&str> = self.servers().filter(|server| *server != node).collect();
-        if others.is_empty() { vec![CLIENTS] } else { others }
-    }
+    chosen
 }
 
 /// Returns whether a step may restart a process that hangs, or give its partitions to another. An error may do that
 /// too, because a service may exit after it.
 fn may_end_stall(step: &Step) -> bool {
-    use Step::{Evict, FenceProducer, Respond, TimeOutTransaction};
-    step.is_of_service() || matches!(step, Evict(_) | FenceProducer(_) | TimeOutTransaction(_) | Respond(_))
-}
-
-/// Returns how long a fault lasts. About one fault in five outlasts the default `broker.session.timeout.ms` of 9 s.
-fn duration(kind: Kind, draw: Draw) -> Micros {
-    let tenths = match kind {
-        // By default, clients commit offsets every 5 s. A shorter fault would often find no response to drop.
-        Kind::DropResponses(_) => 55,
-        _ if draw.one_in(10, 5) => draw.between(11, 100, 120),
-        _ => draw.between(11, 10, 40),
-    };
-    Micros(tenths * 100_000)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::harness::cluster::{Replication, Requested, Steps};
-    use crate::harness::faults::chaos::KINDS;
-    use kafka::ids::Topic;
-    use simulator::scenarios::parse::parse;
-    use simulator::scenarios::source::Source;
-    use simulator::simulation::client_timeouts::ClientTimeouts;
-    use std::collections::BTreeSet;
-
-    /// Returns many faults of all kinds, for clients that use every API.
-    fn faults(without: &[&'static str], is_stalled: bool) -> Vec<Vec<Step>> {
-        let generator = Generator {
-            chaos: Chaos { profile: Profile::Services, without: without.iter().copied().collect() },
-            draws: Draws::new(1),
-            kinds: WEIGHTS.iter().map(|(kind, _)| (*kind, 1)).collect(),
-            brokers: vec!["broker-0".to_owned(), "broker-1".to_owned()],
-            controllers: vec!["controller-100".to_owned()],
-            has_zookeeper: true,
-            for_application: 7,
-            instances: vec![InstanceId::of_command(1), InstanceId::of_command(2)],
-            single: Vec::new(),
-            killable: vec!["db".parse().unwrap()],
-            longest_outage: steps::seconds(600),
-        };
-        let mut usage = Usage::default();
-        usage.servers = crate::harness::faults::servers::tests::usage(true, &["id"]);
-        for api in ApiKey::ALL.iter() {
-            usage.add(Requested { api: *api, version: 3, acks: None, written: Vec::new() });
-        }
-        let replication = |min_insync_replicas| Replication { replicas: 3, min_insync_replicas };
-        let circumstances = Circumstances {
-            usage: &usage,
-            timeouts: ClientTimeouts { has_member: true, ..ClientTimeouts::default() },
-            written: vec![(Topic::new("a"), replication(1)), (Topic::new("b"), replication(2))],
-            has_authorizer: true,
-            instances: &generator.instances,
-            addable: vec![None],
-            now: kafka::time::Time::ZERO,
-        };
-        (0..2000).map(|number| generator.steps(number, &circumstances, is_stalled).unwrap()).collect()
-    }
-
-    /// A run executes the generated steps, and its replay reads their text.
-    #[test]
-    fn every_fault_is_read_from_its_text_as_it_was_generated() {
-        for fault in faults(&[], false).into_iter().map(steps::allowing_no_effect) {
-            let text = format!(
-                r#"{{"format": 2, "title": "t", "cluster": {{"brokers": 2}}, "verdicts": {{}}, "steps": {}}}"#,
-                Steps::Built(fault.clone()).text()
-            );
-            assert_eq!(parse(Source::of("fault", &text)).unwrap().scenario.steps, fault);
-        }
-    }
-
-    #[test]
-    fn every_fault_has_a_kind_that_leaves_it_out() {
-        let kinds = |faults: Vec<Vec<Step>>| BTreeSet::from_iter(faults.iter().map(|steps| steps[0].verb()));
-        let all = kinds(faults(&[], false));
-        assert_eq!(all, KINDS[..KINDS.len() - 1].iter().copied().collect());
-        let left = faults(&["add_instance", "power_off"], false).concat();
-        assert!(left.iter().all(|step| !["add_instance", "power_off"].contains(&step.verb())));
-        let in_stall = kinds(faults(&[], true));
-        assert!(
-            in_stall.contains("kill") && !in_stall.contains("kill_instance") && !in_stall.contains("evict")
-        );
-    }
+    use Step::{Evict, FenceProducer, RejectRecord, Respond, TimeOutTransaction};
+    step.is_of_service()
+        || matches!(step, Evict(_) | FenceProducer(_) | TimeOutTransaction(_) | Respond(_) | RejectRecord(_))
 }

@@ -1,30 +1,59 @@
-//! Decides when each random fault of one cluster begins.
+//! Decides when each episode of random faults of one cluster begins, and notes which faults have taken effect.
 
-use super::application::{Circumstances, Usage};
-use super::generator::Generator;
+use super::candidate::Use;
+use super::circumstances::{Circumstances, Usage};
+use super::generator::{Generator, Turn};
 use super::steps::allowing_no_effect;
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, Requested};
 use crate::harness::history::Fault;
-use kafka::time::Time;
+use crate::harness::history::coverage::{Cell, Coverage};
+use kafka::messages::ApiKey;
+use kafka::time::{Micros, Time};
 use simulator::scenarios::run::live::TIME_FOR_MESSAGES;
+use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::scenarios::step::Step;
 use simulator::simulation::system::Transfer;
+use std::collections::BTreeSet;
 
-/// The distance between the numbers of the first faults of two series.
+/// The distance between the numbers of the first episodes of two series.
 const SERIES: u32 = 1 << 16;
+
+/// How long the faults wait for a service to show its first progress. Some show none until the end.
+const FIRST_PROGRESS: Micros = Micros(10_000_000);
+
+/// The time in which random faults may begin, and the state of the service.
+#[derive(Copy, Clone)]
+pub(crate) struct Opportunity {
+    pub since: Time,
+    pub until: Time,
+    pub service: Service,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Service {
+    Working,
+    /// The service may be stuck. Almost any fault could end that, and so hide it.
+    Stalled,
+    /// The service has input, but has never advanced a partition.
+    WithoutProgress,
+}
 
 pub(crate) struct Injector<'a> {
     generator: &'a Generator,
-    /// The number of the cluster's first fault.
+    /// The numbers of the cluster's first episode, and of its next one.
     first: u32,
-    /// The faults that have begun.
-    pub injected: Vec<Fault>,
-    pub usage: Usage,
-    /// `None` before the first pause, and during a fault.
+    next: u32,
+    /// The faults that have begun, each with its first step in the posted lists.
+    injected: Vec<(Fault, StepPlace)>,
+    tried: BTreeSet<Cell>,
+    possible: BTreeSet<Cell>,
+    usage: Usage,
+    /// `None` before the first pause, and during an episode.
     pause: Option<Pause>,
+    is_over: bool,
 }
 
-/// The time before a fault.
+/// The time before an episode.
 #[derive(Copy, Clone)]
 struct Pause {
     began: Time,
@@ -34,12 +63,17 @@ struct Pause {
 impl<'a> Injector<'a> {
     /// Each value of `series` gives other faults.
     pub fn new(generator: &'a Generator, series: u32) -> Injector<'a> {
+        let first = series.wrapping_mul(SERIES);
         Injector {
             generator,
-            first: series.wrapping_mul(SERIES),
+            first,
+            next: first,
             injected: Vec::new(),
+            tried: BTreeSet::new(),
+            possible: BTreeSet::new(),
             usage: Usage::default(),
             pause: None,
+            is_over: false,
         }
     }
 
@@ -47,24 +81,44 @@ impl<'a> Injector<'a> {
         self.usage.servers.add(transfer, &self.generator.instances, now);
     }
 
-    /// Returns when the next fault begins, if that is known.
+    pub fn on_request(&mut self, mut request: Requested) {
+        // A share consumer names its topics only by their ids.
+        if request.api == ApiKey::ShareFetch {
+            request.fetched.extend(self.generator.inputs());
+        }
+        self.usage.add(request);
+    }
+
+    /// Returns the number of faults that have begun.
+    pub fn count(&self) -> usize {
+        self.injected.len()
+    }
+
+    /// Returns when the next episode begins, if that is known.
     pub fn due(&self) -> Time {
         self.pause.map_or(Time::NEVER, |pause| pause.ends)
     }
 
-    /// Returns the steps of the next fault if it is due. The previous fault must have ended. The pause before the first
-    /// one counts from `allowed_since`.
-    pub fn next_fault(
+    fn circumstances(&self, cluster: &dyn Cluster) -> Circumstances<'_> {
+        Circumstances::of(&self.usage, cluster, &self.generator.instances, &self.generator.single)
+    }
+
+    /// Returns the steps of the next episode if it is due. They must be posted as the list `list`. The previous episode
+    /// must have ended.
+    pub fn next_episode(
         &mut self,
         cluster: &dyn Cluster,
-        allowed_since: Time,
-        is_stalled: bool,
+        opportunity: Opportunity,
+        list: u64,
     ) -> Option<Vec<Step>> {
         let now = cluster.now();
-        let number = self.first.wrapping_add(self.injected.len() as u32);
-        let is_first = self.injected.is_empty();
-        let pause = self.pause.get_or_insert_with(|| {
-            let began = if is_first { allowed_since } else { now };
+        let number = self.next;
+        if self.is_over {
+            return None;
+        }
+        let is_first = number == self.first;
+        let pause = *self.pause.get_or_insert_with(|| {
+            let began = if is_first { opportunity.since } else { now };
             // A later series begins at a random moment of its first pause, so that a short test gets faults too.
             let span = if is_first && self.first > 0 {
                 self.generator.rest_of_pause_before(number)
@@ -76,20 +130,57 @@ impl<'a> Injector<'a> {
         if now < pause.ends {
             return None;
         }
-        let circumstances =
-            Circumstances::of(&self.usage, cluster, &self.generator.instances, &self.generator.single);
-        let Some(steps) = self.generator.steps(number, &circumstances, is_stalled).map(allowing_no_effect)
-        else {
-            pause.ends = now + self.generator.pause_before(number);
-            return None;
+        self.pause = Some(Pause { ends: now + Micros(self.generator.pause_before(number).0 / 3), ..pause });
+        match opportunity.service {
+            Service::Stalled => return None,
+            Service::WithoutProgress if now < opportunity.since + FIRST_PROGRESS => return None,
+            Service::WithoutProgress | Service::Working => {}
+        }
+        let candidates = self.generator.candidates(number, &self.circumstances(cluster));
+        self.possible.extend(candidates.iter().map(|candidate| candidate.cell));
+        let turn = Turn {
+            number,
+            tried: &self.tried,
+            time_left: opportunity.until.since(now),
+            spares_processes: opportunity.service != Service::Working,
         };
-        // A file has no wait at the end of each fault, as a posted list has, so its pause must include that time.
-        self.injected.push(Fault {
-            at: now,
-            pause: now.since(pause.began) + TIME_FOR_MESSAGES,
-            steps: steps.clone(),
-        });
+        let mut all = Vec::new();
+        for (position, candidate) in self.generator.episode(&candidates, &turn)?.into_iter().enumerate() {
+            let fault = Fault {
+                at: now,
+                episode: number,
+                position,
+                // A file has no wait at the end of each episode, as a posted list has, so its pause includes that time.
+                pause: now.since(pause.began) + TIME_FOR_MESSAGES,
+                cell: candidate.cell,
+                steps: allowing_no_effect(candidate.steps),
+            };
+            let place = StepPlace { list, index: all.len() };
+            all.extend_from_slice(&fault.steps);
+            self.injected.push((fault, place));
+            self.tried.insert(candidate.cell);
+            self.is_over |= candidate.usage == Use::Last;
+        }
+        self.next = number.wrapping_add(1);
         self.pause = None;
-        Some(steps)
+        Some(all)
+    }
+
+    /// Returns the faults that have begun, and what they have covered.
+    pub fn finish(self, cluster: &dyn Cluster) -> (Vec<Fault>, Coverage) {
+        let at_end = self.generator.candidates(self.next, &self.circumstances(cluster));
+        let mut coverage = Coverage { possible: &self.possible | &self.tried, ..Coverage::default() };
+        coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
+        for (fault, place) in &self.injected {
+            for (index, step) in (place.index..).zip(&fault.steps) {
+                if cluster.has_taken_effect(StepPlace { index, ..*place }) {
+                    coverage.verbs.insert(step.verb());
+                }
+            }
+            if cluster.has_taken_effect(*place) {
+                *coverage.hit.entry(fault.cell).or_default() += 1;
+            }
+        }
+        (self.injected.into_iter().map(|(fault, _)| fault).collect(), coverage)
     }
 }

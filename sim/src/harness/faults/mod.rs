@@ -1,18 +1,30 @@
 //! The faults of a run: their schedule, and the random ones of `--chaos`. A fault is a list of scenario steps.
+//!
+//! Each family of random faults lists its [`candidate`]s for the [`circumstances`] of the moment. The [`generator`]
+//! chooses among them by the seed's [`theme`], and the [`injector`] decides when.
 
-mod application;
+mod candidate;
 mod chaos;
+mod circumstances;
+mod errors;
 mod generator;
 mod injector;
+mod machines;
+mod messages;
+mod operators;
 mod outages;
+mod processes;
 mod profile;
 mod schedule;
 mod servers;
 mod settings;
 pub(super) mod steps;
+#[cfg(test)]
+mod tests;
+mod theme;
 
-pub(crate) use chaos::Chaos;
+pub(crate) use chaos::{Chaos, Optional};
 pub(crate) use generator::Generator;
-pub(super) use injector::Injector;
+pub(super) use injector::{Injector, Opportunity, Service};
 pub(crate) use profile::Profile;
 pub(crate) use schedule::{Feed, Schedule, Timing};

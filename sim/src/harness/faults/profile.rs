@@ -25,6 +25,11 @@ impl Profile {
         }
     }
 
+    /// Returns whether the profile has the faults that are aimed at the clients' own requests and processes.
+    pub fn reaches_application(self) -> bool {
+        matches!(self, Profile::Application | Profile::Services)
+    }
+
     /// Returns the profile with this name.
     ///
     /// # Errors

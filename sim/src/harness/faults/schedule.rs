@@ -2,8 +2,10 @@
 
 use super::chaos::Chaos;
 use super::profile::Profile;
+use super::theme::Share;
 use super::{settings, steps};
 use crate::harness::history::Fault;
+use crate::harness::history::coverage::Length;
 use crate::harness::plan::{Plan, ServicePlan, Setup, with_service};
 use crate::host::Date;
 use kafka::time::Micros;
@@ -12,6 +14,7 @@ use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::parse::Parsed;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::live::USUAL_START_UP;
 use simulator::scenarios::step::{InstanceStep, Kind, Step};
 use simulator::scenarios::words::{Span, Table};
 use std::time::Duration;
@@ -41,10 +44,14 @@ pub(crate) struct Schedule {
 #[derive(Clone, Debug)]
 enum Faults {
     /// The seed chooses each fault during the run.
-    Random(Chaos),
+    Random {
+        chaos: Chaos,
+        /// Whether the feed ends as soon as the output suggests a failure.
+        may_end_early: bool,
+    },
     Fixed(Vec<Fault>, Feed),
     /// The run lacks even the faults of the user's file.
-    Removed(Timing),
+    Removed(Timing, Feed),
 }
 
 /// The timing of a run without faults.
@@ -73,28 +80,28 @@ impl Timing {
     }
 }
 
-/// How long a run with fixed faults is fed.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+/// How long a run without random faults is fed.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Feed {
     AsPlanned,
     /// The feed ends soon after the last fault.
     Short,
+    /// The feed lasts for this time, as did that of a run that has ended early.
+    For(Micros),
 }
 
 impl Schedule {
     pub fn random(chaos: &Chaos, seed: u64) -> Schedule {
         Schedule {
-            faults: Faults::Random(chaos.clone()),
+            faults: Faults::Random { chaos: chaos.clone(), may_end_early: true },
             settings_of: (chaos.profile != Profile::None).then_some(seed),
-            // With the clients' default timeouts, a group waits for 45 s after a kill, and later faults would find no
-            // traffic. So only every fourth seed waits.
-            expires_on_exit: chaos.allows_expiry_on_exit() && seed % 4 != 3,
+            expires_on_exit: chaos.allows_expiry_on_exit() && !Share::of(seed).has_real_timeouts(),
         }
     }
 
     /// Returns the schedule of a run that has the feed and no fault at all.
-    pub fn without_faults(timing: Timing) -> Schedule {
-        Schedule { faults: Faults::Removed(timing), settings_of: None, expires_on_exit: false }
+    pub fn without_faults(timing: Timing, feed: Feed) -> Schedule {
+        Schedule { faults: Faults::Removed(timing, feed), settings_of: None, expires_on_exit: false }
     }
 
     /// Returns this schedule with exactly these faults.
@@ -102,22 +109,34 @@ impl Schedule {
         Schedule { faults: Faults::Fixed(faults.to_vec(), feed), ..self.clone() }
     }
 
+    /// Returns this schedule with its whole feed, whatever the output suggests.
+    pub fn to_its_end(&self) -> Schedule {
+        Schedule { faults: Faults::Random { chaos: self.chaos(), may_end_early: false }, ..self.clone() }
+    }
+
+    pub fn may_end_early(&self) -> bool {
+        matches!(&self.faults, Faults::Random { chaos, may_end_early: true } if chaos.profile != Profile::None)
+    }
+
     /// Returns the faults that are chosen during the run.
     pub fn chaos(&self) -> Chaos {
         match &self.faults {
-            Faults::Random(chaos) => chaos.clone(),
-            Faults::Fixed(..) | Faults::Removed(_) => Chaos::NONE,
+            Faults::Random { chaos, .. } => chaos.clone(),
+            Faults::Fixed(..) | Faults::Removed(..) => Chaos::NONE,
         }
     }
 
-    /// Returns the date at which a run in virtual time begins.
+    /// Returns the date at which the programs of a run in virtual time begin.
     pub fn date(&self, plan: &Plan) -> Date {
-        if !matches!(self.faults, Faults::Removed(Timing::Shifted)) {
-            return plan.date;
+        // The times in explanations count from the start of the cluster, and should be those in a service's own log.
+        let mut later =
+            if plan.service.is_fed() { Duration::from_micros(USUAL_START_UP.0) } else { Duration::ZERO };
+        if matches!(self.faults, Faults::Removed(Timing::Shifted, _)) {
+            later += DATE_SHIFT;
         }
         // The certificates must stay valid for the run.
         let room = plan.security.validity.map_or(Duration::MAX, |valid| plan.date.until(valid.until) / 2);
-        plan.date.after(DATE_SHIFT.min(room))
+        plan.date.after(later.min(room))
     }
 
     /// Returns the settings that the cluster gets in addition to the user's.
@@ -139,12 +158,15 @@ impl Schedule {
             service.expire_on_exit = true;
             service.spare_timeouts = true;
         }
+        if let Faults::Fixed(_, Feed::For(span)) | Faults::Removed(_, Feed::For(span)) = self.faults {
+            service.span = Some(Span(span));
+        }
         let mut setup =
             Setup { scenario: with_service(&plan.setup.scenario, service), seed, ..plan.setup.clone() };
         setup.set.extend(self.added_settings(plan)?);
         let (faults, feed) = match &self.faults {
-            Faults::Random(_) => return Ok(setup),
-            Faults::Removed(timing) => {
+            Faults::Random { .. } => return Ok(setup),
+            Faults::Removed(timing, _) => {
                 let scenario = remove_faults(&setup.scenario, timing.steps(&plan.service));
                 return Ok(Setup { scenario, ..setup });
             }
@@ -156,7 +178,7 @@ impl Schedule {
         add_faults(&mut scenario.steps, faults, *feed);
         let what = if plan.service.is_system() { "--system SYSTEM" } else { "-- COMMAND" };
         let scenario = Scenario {
-            title: format!("The faults under which a program failed in `trial test` with seed {seed}"),
+            title: format!("The faults that a program had in `trial test` with seed {seed}"),
             about: vec![
                 format!("Run this file with: trial test FILE {what}"),
                 "`verdicts` names the release, and is about Kafka's own guarantees.".to_owned(),
@@ -192,17 +214,18 @@ fn remove_faults(parsed: &Parsed, added: Vec<Step>) -> Parsed {
 
 /// Appends `faults` to the steps of a scenario, and turns the random faults of its `service` step off.
 fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
-    for fault in faults {
+    for (index, fault) in faults.iter().enumerate() {
         // A fault can be in the list several times, and needs a name of its own each time.
         let name = format!("fault-{}", all.len());
-        all.push(steps::wait(fault.pause));
+        if !faults[..index].last().is_some_and(|previous| fault.accompanies(previous)) {
+            all.push(steps::wait(fault.pause));
+        }
         all.extend(fault.steps.iter().map(|step| renamed(step.clone(), &name)));
     }
-    let mut waits = Micros::ZERO;
-    for step in all.iter() {
-        if let Step::RunFor(span) = step {
-            waits = waits + span.0;
-        }
+    let mut waits = steps::duration(all);
+    // The feed need not outlast a final fault that lasts for minutes.
+    if let Some(last) = faults.last().filter(|last| last.cell.length == Length::BeyondTimeouts) {
+        waits = Micros(waits.0 - steps::duration(&last.steps).0);
     }
     for step in all {
         let Step::Service(service) = step.bare_mut() else { continue };

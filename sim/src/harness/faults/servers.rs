@@ -3,7 +3,10 @@
 //! A call to a server takes microseconds, so a kill at a random time would miss the gap between two calls. These faults
 //! are aimed at an exchange that carries an id, or at one of the few that follow.
 
+use super::candidate::{Candidate, Use};
 use super::steps::{seconds, to_instance, wait};
+use super::theme::Theme;
+use crate::harness::history::coverage::{Cell, Length, Point, Target};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::step::{ServerStep, Step};
@@ -27,10 +30,11 @@ const OUTAGES_WITH_RESTART: [u64; 2] = [15, 25];
 
 /// How the servers have been used so far.
 #[derive(Default)]
-pub(crate) struct ServerUsage(BTreeMap<PartName, Use>);
+pub(crate) struct ServerUsage(BTreeMap<PartName, Calls>);
 
+/// The calls of one server so far.
 #[derive(Default)]
-struct Use {
+struct Calls {
     has_ids: bool,
     is_http: bool,
     /// The instances that have called the server, without those that a fault has added.
@@ -89,7 +93,7 @@ pub(super) struct Servers<'a> {
 }
 
 impl Servers<'_> {
-    fn is_quiet(&self, own: &Use) -> bool {
+    fn is_quiet(&self, own: &Calls) -> bool {
         !own.has_ids && self.now >= own.last + QUIET
     }
 
@@ -123,11 +127,31 @@ impl Servers<'_> {
         all
     }
 
-    /// Returns the steps of a fault, unless no server can have one.
-    pub fn steps(&self, draw: Draw) -> Option<Vec<Step>> {
-        let possible = Some(self.possible()).filter(|all| !all.is_empty())?;
-        let (server, kind) = draw.weighed(21, &possible);
-        let unused = Use::default();
+    pub fn candidates(&self, draw: Draw) -> Vec<Candidate> {
+        let mut all = Vec::new();
+        for ((server, kind), weight) in self.possible() {
+            let steps = self.steps(server, kind, draw);
+            let point = match &steps[0] {
+                Step::LoseReply(_) | Step::DelayConnection(ServerStep { reply: true, .. }) => {
+                    Point::WithoutResponse
+                }
+                Step::KillCaller(_) | Step::PauseCaller(_) => Point::After,
+                _ => Point::Before,
+            };
+            let length =
+                if kind == Kind::RefuseAcrossRestart { Length::BeyondRetries } else { Length::Short };
+            let cell = Cell { length, ..Cell::at(steps[0].verb(), point, Target::Server(server)) };
+            let hits_process = |step: &Step| {
+                matches!(step, Step::KillInstance(_) | Step::KillCaller(_) | Step::PauseCaller(_))
+            };
+            let theme = if steps.iter().any(hits_process) { Theme::Crashes } else { Theme::Errors };
+            all.push(Candidate { cell, theme, weight, usage: Use::Alone, steps });
+        }
+        all
+    }
+
+    fn steps(&self, server: PartName, kind: Kind, draw: Draw) -> Vec<Step> {
+        let unused = Calls::default();
         let own = self.usage.0.get(&server).unwrap_or(&unused);
         let aimed =
             ServerStep { after_id: own.has_ids.then(|| draw.of(22, &DISTANCES)), ..ServerStep::at(server) };
@@ -166,13 +190,13 @@ impl Servers<'_> {
             Kind::KillServer => (Step::KillServer(lasting(between(1, 5))), between(1, 5)),
             Kind::RefuseAcrossRestart => {
                 let span = seconds(draw.of(23, &OUTAGES_WITH_RESTART));
-                return Some(vec![Step::RefuseConnections(lasting(span)), restart(), wait(span)]);
+                return vec![Step::RefuseConnections(lasting(span)), restart(), wait(span)];
             }
         };
         if self.is_quiet(own) && !own.callers.is_empty() && kind != Kind::KillServer {
-            return Some(vec![fault, restart(), wait(span + seconds(4))]);
+            return vec![fault, restart(), wait(span + seconds(4))];
         }
-        Some(vec![fault, wait(span)])
+        vec![fault, wait(span)]
     }
 }
 
@@ -204,7 +228,8 @@ pub(super) mod tests {
     fn faults(usage: &ServerUsage) -> Vec<Vec<Step>> {
         let servers = Servers { usage, killable: &[], may_expire: true, now: Time::ZERO + QUIET };
         let draws = Draws::new(1);
-        (0..500).filter_map(|number| servers.steps(draws.about(Purpose::Fault, number))).collect()
+        let all = (0..20).flat_map(|number| servers.candidates(draws.about(Purpose::Fault, number)));
+        all.map(|candidate| candidate.steps).collect()
     }
 
     #[test]

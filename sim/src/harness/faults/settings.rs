@@ -1,5 +1,6 @@
 //! The settings that some seeds give a cluster, because some errors are injected only where Kafka could give them.
 
+use super::theme::{Share, Theme};
 use crate::harness::plan::{Plan, WrittenFaults};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
@@ -21,13 +22,16 @@ pub(super) fn of_seed(plan: &Plan, seed: u64) -> Result<Vec<Given>, Problem> {
     if !plan.service.is_fed() || plan.service.written_faults != WrittenFaults::None {
         return Ok(Vec::new());
     }
+    if Share::of(seed).theme != Theme::Errors {
+        return Ok(Vec::new());
+    }
     let ready = plan.setup.validate()?;
     let is_set = |name: &str| {
         plan.setup.scenario.source.text.contains(name)
             || plan.setup.set.iter().any(|(given, _)| given.ends_with(name))
     };
     let mut settings = Vec::new();
-    if seed % 3 == 1 && !is_set(MIN_ISR) {
+    if !is_set(MIN_ISR) {
         // A setting of the brokers would also apply to the topics that the service creates with one replica.
         for topic in plan.service.outputs() {
             let setting = (format!("{topic}.{MIN_ISR}"), "2".to_owned());
@@ -36,7 +40,7 @@ pub(super) fn of_seed(plan: &Plan, seed: u64) -> Result<Vec<Given>, Problem> {
             }
         }
     }
-    if seed % 4 != 2 && !is_set(AUTHORIZER) && !is_set(ALLOW_EVERYONE) {
+    if !is_set(AUTHORIZER) && !is_set(ALLOW_EVERYONE) {
         settings.push((AUTHORIZER.to_owned(), authorizer(&ready, &plan.setup.era).to_owned()));
         settings.push((ALLOW_EVERYONE.to_owned(), "true".to_owned()));
     }

@@ -83,3 +83,15 @@ pub fn allowing_no_effect(steps: Vec<Step>) -> Vec<Step> {
     };
     steps.into_iter().map(allow).collect()
 }
+
+/// Returns about how long some steps take.
+pub fn duration(steps: &[Step]) -> Micros {
+    let of_step = |step: &Step| match step.bare() {
+        Step::RunFor(span) => span.0,
+        Step::RunUntil(_) => seconds(2),
+        // Each of three brokers waits for the session of its previous process.
+        Step::RollingRestart(_) => seconds(38),
+        _ => Micros::ZERO,
+    };
+    steps.iter().map(of_step).fold(Micros::ZERO, |sum, span| sum + span)
+}

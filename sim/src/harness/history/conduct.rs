@@ -14,6 +14,8 @@ pub(crate) struct Conduct {
     pub work: BTreeMap<InstanceId, Work>,
     /// The series of troubles, in the order in which they have begun.
     pub troubles: Vec<Series>,
+    /// The number of responses with an error.
+    pub errors: u64,
     /// The index of the latest series of each instance and trouble.
     latest: BTreeMap<(InstanceId, Trouble), usize>,
 }
@@ -37,6 +39,8 @@ pub(crate) enum Trouble {
     Error { api: &'static str, error: ErrorCode },
     /// The cluster or the network has closed a connection.
     Disconnected,
+    /// A request that a broker answers at once has taken long.
+    SlowResponse,
     /// The instance has given up on a request, or has exited, while the cluster could not serve it.
     Outage,
 }
@@ -53,6 +57,7 @@ pub(crate) struct Series {
 
 impl Conduct {
     pub fn add_trouble(&mut self, instance: InstanceId, trouble: Trouble, now: Time) {
+        self.errors += u64::from(matches!(trouble, Trouble::Error { .. }));
         if let Some(index) = self.latest.get(&(instance, trouble))
             && now <= self.troubles[*index].ended + LONGEST_PAUSE
         {

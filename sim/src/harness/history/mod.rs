@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod baseline;
 mod check;
 pub(crate) mod conduct;
+pub(crate) mod coverage;
 mod logs;
 mod run;
 pub(crate) mod system;
@@ -14,5 +15,5 @@ pub(crate) use logs::{
     Entry, InKafka, Lane, Log, Logs, Place, Position, Positions, Removal, State, entries_of,
 };
 pub(crate) use run::{
-    ClusterHistory, Ending, Fault, History, Observations, Printed, Recording, ServiceHistory,
+    ClusterHistory, Ending, Fault, History, Mark, Observations, Printed, Recording, ServiceHistory,
 };

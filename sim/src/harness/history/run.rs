@@ -3,9 +3,10 @@
 use super::audit::Audit;
 use super::baseline::Baselines;
 use super::conduct::Conduct;
+use super::coverage::{Cell, Coverage};
 use super::logs::{Logs, Positions};
 use super::system::{CommandFailure, SystemObservations};
-use super::traffic::{Followed, Traffic};
+use super::traffic::{FaultSpan, Followed, Traffic};
 use crate::harness::plan::{ServicePlan, WrittenFaults};
 use crate::host::Caveat;
 use kafka::era::Era;
@@ -49,6 +50,14 @@ impl History {
         self.clusters.iter().map(|cluster| cluster.faults.len() as u64).sum()
     }
 
+    pub fn coverage(&self) -> Coverage {
+        let mut coverage = Coverage::default();
+        for cluster in &self.clusters {
+            coverage.add(&cluster.coverage);
+        }
+        coverage
+    }
+
     pub fn was_reset(&self) -> bool {
         self.clusters.len() > 1
     }
@@ -58,6 +67,12 @@ impl History {
 pub(crate) struct Printed {
     pub instance: InstanceId,
     pub last_lines: Vec<String>,
+}
+
+/// A line that Trial adds to the saved log of an instance.
+pub(crate) struct Mark {
+    pub at: Time,
+    pub text: String,
 }
 
 /// What has happened in one cluster.
@@ -74,6 +89,7 @@ pub(crate) struct ClusterHistory {
     pub incidents: Vec<Incident>,
     /// The random faults.
     pub faults: Vec<Fault>,
+    pub coverage: Coverage,
     /// The number of faults that have waited for a request or a response, and found none.
     pub missed_faults: u64,
     /// The number of such faults that have found one.
@@ -85,6 +101,12 @@ impl ClusterHistory {
     /// Returns whether clients are named by their instance. A test is not called an instance.
     pub fn has_instances(&self) -> bool {
         self.service.as_ref().is_some_and(|service| !service.plan.is_test())
+    }
+
+    /// Returns whether a step has disturbed the cluster or the network, and has not only set the cluster up.
+    pub fn is_fault_of_cluster(&self, fault: &FaultSpan) -> bool {
+        let start = self.incidents.iter().find(|incident| incident.what == What::Started);
+        fault.is_of_cluster && start.is_none_or(|start| fault.at > start.at)
     }
 
     /// Returns whether any fault has taken effect.
@@ -123,6 +145,8 @@ pub(crate) struct Observations {
     pub reported: Vec<Box<str>>,
     /// Whether the cluster has ever refused records because of `--memory`.
     pub was_memory_full: bool,
+    /// How long the feed has lasted, if it was ended early because the output suggested a failure.
+    pub shortened_feed: Option<Micros>,
 }
 
 /// Why the harness waits for the service no longer.
@@ -155,6 +179,9 @@ pub(crate) enum Ending {
         /// The first record that is waiting.
         offset: i64,
         waited_ms: u64,
+        /// The number of errors that its requests have got in that time, if they have ended the run early.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        storm: Option<u64>,
     },
     /// Trial has reached its limit of memory, or has waited for a slow service as long as it can.
     AtLimit,
@@ -168,10 +195,22 @@ pub(crate) enum Ending {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Fault {
     pub at: Time,
-    /// The time between the previous step and the start of this fault, so that a file can repeat it at the same moment.
+    /// The number of the episode that has the fault, and the fault's position in it.
+    pub episode: u32,
+    pub position: usize,
+    /// The time between the previous step and the start of the episode, so that a file can repeat it at the same
+    /// moment.
     pub pause: Micros,
+    pub cell: Cell,
     /// The steps that inject the fault, wait, and end it. There is at least one.
     pub steps: Vec<Step>,
+}
+
+impl Fault {
+    /// Returns whether the fault follows `previous` within one episode.
+    pub fn accompanies(&self, previous: &Fault) -> bool {
+        self.episode == previous.episode && self.position > previous.position
+    }
 }
 
 /// The requests and responses of a cluster. They are too many to keep in memory for every seed, so they are read only
@@ -179,6 +218,9 @@ pub(crate) struct Fault {
 pub(crate) trait Recording: Send {
     /// Returns what concerns one record.
     fn traffic(&self, followed: &Followed) -> Option<Traffic>;
+
+    /// Returns all faults, admin commands and skips.
+    fn faults(&self) -> Vec<FaultSpan>;
 
     /// Returns what the application has sent to `POST /report`.
     fn reports(&self) -> Vec<(Time, Report)>;

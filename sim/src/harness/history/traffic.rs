@@ -23,6 +23,8 @@ pub(crate) struct Followed {
     pub place: Option<Place>,
     /// The ids of other records whose writes are wanted too.
     pub others: Vec<Box<str>>,
+    /// The time from which all requests of the instances are counted, if they are wanted.
+    pub counted_since: Option<Time>,
 }
 
 /// Each list is in the order of time.
@@ -37,6 +39,21 @@ pub(crate) struct Traffic {
     /// All faults, admin commands and skips of the run.
     pub faults: Vec<FaultSpan>,
     pub stalls: Vec<Stall>,
+    /// The requests of the instances, whatever they were about, in no particular order.
+    pub tallies: Vec<Tally>,
+}
+
+/// The requests of one instance that have had the same API and the same answer.
+#[derive(Clone, Debug)]
+pub(crate) struct Tally {
+    pub instance: InstanceId,
+    pub api: ApiKey,
+    /// `None` if no response has reached the instance.
+    pub result: Option<Result<(), ErrorCode>>,
+    /// The number of those that were sent from [`Followed::counted_since`] on.
+    pub count: u64,
+    /// When the last one was sent, and to which broker.
+    pub last: (Time, Arc<str>),
 }
 
 pub(crate) struct StoredOffset {
@@ -47,6 +64,7 @@ pub(crate) struct StoredOffset {
     pub request: Option<usize>,
 }
 
+#[derive(Clone)]
 pub(crate) struct FaultSpan {
     pub at: Time,
     /// `None` if the fault has not ended, or that is unknown.
@@ -71,6 +89,7 @@ pub(crate) struct Exchange {
     pub at: Time,
     pub instance: Option<InstanceId>,
     pub client_id: Arc<str>,
+    pub broker: Arc<str>,
     pub transactional_id: Option<Arc<str>>,
     pub api: ApiKey,
     pub about: About,
@@ -90,6 +109,16 @@ pub(crate) enum About {
     },
     /// The first Fetch request that began after the record.
     FetchedBeyond(Offset),
+    /// A Fetch request that began after the record, although its sender's process had not got the records before that
+    /// offset, and no group had committed the record.
+    Jumped {
+        to: Offset,
+        committed: Option<Offset>,
+    },
+    /// An OffsetFetch request for the record's partition, with the offset in its response and when that has arrived.
+    AskedForCommitted(Option<(Offset, Time)>),
+    /// A ListOffsets request for the end of the record's partition, with the offset in its response.
+    AskedForEnd(Option<Offset>),
     /// A ShareFetch response in which the record was acquired, with its delivery count.
     Acquired(i16),
     /// An acknowledgement of the record.

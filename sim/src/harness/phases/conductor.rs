@@ -1,7 +1,7 @@
 //! Leads the run of a service through its phases, and decides when it ends.
 //!
 //! 1. The scenario's steps run. Its `service` step waits until the service has connected, and starts the feed.
-//! 2. Random faults are injected until the feed ends.
+//! 2. Random faults are injected until the feed ends, which it does early if the output suggests a failure.
 //! 3. All faults are ended, and the cluster recovers.
 //! 4. The service catches up. The stores of a system are read meanwhile, and once more before the end.
 //!
@@ -13,7 +13,10 @@ use super::catch_up::{CatchUp, Situation};
 use super::limits::{CRASHES_IN_A_ROW, kept_crashing, longest_stall, most_exits};
 use super::probing::Probing;
 use super::recovery::{Recovered, Recovery, Wait};
+use super::storm::Storm;
+use super::suspicion::Suspicion;
 use crate::harness::cluster::{Activity, Cluster};
+use crate::harness::faults::{Opportunity, Service};
 use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::Supervision;
@@ -49,6 +52,9 @@ pub(crate) struct Conductor {
     /// The last value of [`Activity::disturbed_messages`], and when it has changed.
     disturbed_messages: u64,
     disturbed_at: Option<Time>,
+    storm: Storm,
+    /// `None` if the feed must last for its whole time, or has been ended.
+    suspicion: Option<Suspicion>,
     probing: Probing,
     /// The ending of a service that is stuck or keeps crashing, while the stores are read for the last time.
     given_up: Option<Ending>,
@@ -71,6 +77,7 @@ pub(crate) enum Action {
     Recover(Vec<Step>),
     Warn(String),
     Probe(Probe),
+    EndFeed,
     End(Ending),
 }
 
@@ -86,8 +93,11 @@ enum Phase {
 }
 
 impl Conductor {
-    pub fn new(service: ServicePlan, clock: Clock) -> Conductor {
+    /// `may_end_early` says whether the feed may end as soon as the output suggests a failure.
+    pub fn new(service: ServicePlan, clock: Clock, may_end_early: bool) -> Conductor {
         Conductor {
+            suspicion: (may_end_early && Suspicion::applies_to(&service)).then(Suspicion::default),
+            storm: Storm::default(),
             service,
             clock,
             phase: Phase::Steps,
@@ -106,17 +116,17 @@ impl Conductor {
         self.next_inspection
     }
 
-    /// Returns since when random faults are allowed, if one may begin now.
-    pub fn allows_faults_since(&self, now: Time) -> Option<Time> {
-        match self.phase {
-            Phase::Faults { since, until } if now < until => Some(since),
-            _ => None,
-        }
-    }
-
-    /// Returns whether the service may be stuck, so that no random fault must restart or replace an instance.
-    pub fn is_stalled(&self) -> bool {
-        self.backlog.is_stalled()
+    /// Returns `None` unless a random fault may begin now.
+    pub fn opportunity(&self, now: Time) -> Option<Opportunity> {
+        let Phase::Faults { since, until } = self.phase else { return None };
+        let service = if !self.backlog.is_stalled() {
+            Service::Working
+        } else if self.backlog.advanced_at == Time::ZERO {
+            Service::WithoutProgress
+        } else {
+            Service::Stalled
+        };
+        (now < until).then_some(Opportunity { since, until, service })
     }
 
     /// Returns what the server must do now, if anything.
@@ -135,6 +145,13 @@ impl Conductor {
             let ending = self.follow_backlog(cluster, supervision, &activity, busy.system);
             if let Some(ending) = ending.or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
                 return Some(self.end(ending, &activity, now));
+            }
+            if let Phase::Faults { since, until } = &mut self.phase
+                && now < *until
+                && self.suspicion.take_if(|suspicion| suspicion.inspect(cluster, *since)).is_some()
+            {
+                *until = now;
+                return Some(Action::EndFeed);
             }
             if let Phase::CatchingUp(catch_up) = &self.phase
                 && let Some(probe) =
@@ -196,23 +213,32 @@ impl Conductor {
         let can_work = supervision.are_all_running() && cluster.can_serve() && !system.lacks_server;
         if !can_work || self.disturbed_at == Some(now) {
             self.backlog.hindered_at = now;
+            self.storm.on_hindered();
         }
         let is_backing_off = self.disturbed_at.is_some_and(|at| now < at + BACKOFF);
         if was_waiting && self.backlog.is_waiting() && can_work && !is_backing_off {
             self.backlog.wait(elapsed);
         }
         let longest = longest_stall(&self.service, &activity.timeouts, self.clock);
-        let stall = self.backlog.longest_stall().filter(|stall| stall.waited >= longest)?;
+        let stall = self.backlog.longest_stall()?;
+        let stuck = |waited: Micros, storm| Ending::Stuck {
+            partition: stall.partition.to_string(),
+            offset: stall.offset.0,
+            waited_ms: waited.millis(),
+            storm,
+        };
+        if let Some((span, errors)) =
+            self.storm.inspect(now, cluster.observations().conduct.errors, stall.waited)
+        {
+            return Some(stuck(span, Some(errors)));
+        }
         // A slow service may first work through all that it has fetched from its other partitions.
-        if !self.service.has_deadline && now < self.backlog.advanced_at + longest {
+        if stall.waited < longest || !self.service.has_deadline && now < self.backlog.advanced_at + longest {
             return None;
         }
         // Crashes explain a stall better than the partition does.
-        kept_crashing(activity.incidents, now - longest, CRASHES_IN_A_ROW).or(Some(Ending::Stuck {
-            partition: stall.partition.to_string(),
-            offset: stall.offset.0,
-            waited_ms: longest.millis(),
-        }))
+        kept_crashing(activity.incidents, now - longest, CRASHES_IN_A_ROW)
+            .or_else(|| Some(stuck(longest, None)))
     }
 
     /// Moves on to the next phase if the current one is over. Returns how the run ends, if it ends now.

@@ -6,6 +6,8 @@ mod conductor;
 mod limits;
 mod probing;
 mod recovery;
+mod storm;
+mod suspicion;
 
 pub(super) use conductor::{Action, Busy, Conductor};
 pub(super) use limits::endless;

@@ -5,10 +5,14 @@ use super::program::{Launch, LogFile, Program};
 use crate::gateway::{Addresses, Gateway};
 use crate::harness::cluster::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal};
+use kafka::time::{Micros, Time};
 use simulator::scenarios::problem::Problem;
 use simulator::simulation::instances::{Exit, InstanceId, MOST_INSTANCES};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+
+/// How often the logs are read for their length, if the host does not report what is printed.
+const OUTPUT_INTERVAL: Micros = Micros(50_000);
 
 /// The instances that were ever started. They outlast a reset of the cluster, because a test does.
 pub(crate) struct Instances<'a> {
@@ -16,6 +20,7 @@ pub(crate) struct Instances<'a> {
     all: BTreeMap<InstanceId, Instance>,
     /// The instance of each process so far. The last events of a process may be handled after its end.
     owners: BTreeMap<ProcessId, InstanceId>,
+    output_noted_at: Time,
 }
 
 struct Instance {
@@ -42,7 +47,21 @@ pub(super) fn exit_of(exit: host::Exit) -> Exit {
 impl<'a> Instances<'a> {
     /// There must be a `program` if the scenario has a `service` step.
     pub fn new(program: Option<&'a Program>) -> Instances<'a> {
-        Instances { program, all: BTreeMap::new(), owners: BTreeMap::new() }
+        Instances { program, all: BTreeMap::new(), owners: BTreeMap::new(), output_noted_at: Time::ZERO }
+    }
+
+    /// Notes how far the logs have come at the cluster's time `now`, unless that was done a moment ago.
+    pub fn note_output_now_and_then(&mut self, now: Time) {
+        if now >= self.output_noted_at + OUTPUT_INTERVAL {
+            self.output_noted_at = now;
+            for id in self.all.keys() {
+                self.note_output(*id, now);
+            }
+        }
+    }
+
+    fn note_output(&self, id: InstanceId, now: Time) {
+        self.program.expect("an instance has a command").note_output(id, now);
     }
 
     /// # Errors
@@ -51,8 +70,10 @@ impl<'a> Instances<'a> {
         &mut self,
         id: InstanceId,
         order: Order,
+        now: Time,
         gateway: &mut Gateway<'_>,
     ) -> Result<(), Problem> {
+        self.note_output(id, now);
         match order {
             Order::Start => self.start(id, gateway)?,
             Order::Signal(signal) => {
@@ -157,9 +178,11 @@ impl<'a> Instances<'a> {
         &mut self,
         process: ProcessId,
         event: ProcessEvent,
+        now: Time,
         gateway: &Gateway<'_>,
     ) -> Vec<ServiceEvent> {
         let id = self.owners[&process];
+        self.note_output(id, now);
         let instance = self.all.get_mut(&id).expect("the instance was started");
         let users = &gateway.security.users;
         let remark = |text: String| ServiceEvent::Remark { instance: id, text };

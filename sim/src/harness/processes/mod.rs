@@ -3,6 +3,7 @@
 mod directory;
 mod instances;
 mod jobs;
+mod marks;
 mod output;
 mod program;
 mod script;
@@ -11,6 +12,7 @@ mod supervision;
 pub(super) use directory::Template;
 pub(super) use instances::Instances;
 pub(super) use jobs::{Job, Jobs, Role};
+pub(crate) use output::PRINTS;
 pub(super) use program::{LogFile, Output, Program};
 pub(super) use script::command_for;
 pub(super) use supervision::Supervision;

@@ -4,6 +4,9 @@ use crate::gateway::security::Users;
 use simulator::observers::trace::layout::counted;
 use std::time::Duration;
 
+/// What precedes a printed line in its remark.
+pub(crate) const PRINTS: &str = "prints: ";
+
 /// The most bytes of one line.
 const LONGEST_LINE: usize = 300;
 
@@ -52,7 +55,7 @@ impl Lines {
         }
         let line = beginning(&self.line, users).trim_end().replace('\t', "    ");
         if !line.is_empty() {
-            remarks.push(format!("prints: {line}"));
+            remarks.push(format!("{PRINTS}{line}"));
         }
         self.left_out = 0;
         self.line.clear();

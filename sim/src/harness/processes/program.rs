@@ -1,12 +1,14 @@
 //! The user's commands as one run has them: their directories, and where their output goes.
 
 use super::directory::{RunDirectory, Template};
+use super::marks::Counter;
 use super::script::{Value, command_of};
 use crate::gateway::security::Users;
 use crate::gateway::{Addresses, Gateway};
-use crate::harness::history::Printed;
+use crate::harness::history::{Mark, Printed};
 use crate::harness::plan::system::{Script, System};
 use crate::host::{Container, Host, ProcessId};
+use kafka::time::Time;
 use simulator::scenarios::problem::Problem;
 use simulator::simulation::instances::InstanceId;
 use std::cell::RefCell;
@@ -65,6 +67,7 @@ pub(crate) struct Program {
     /// Who has last run in each container.
     containers: RefCell<BTreeMap<u32, String>>,
     logs: RefCell<Vec<LogFile>>,
+    counters: RefCell<BTreeMap<InstanceId, Counter>>,
 }
 
 impl Program {
@@ -92,6 +95,7 @@ impl Program {
                 output,
                 containers: RefCell::default(),
                 logs: RefCell::default(),
+                counters: RefCell::default(),
             })
         };
         create().map_err(|error: io::Error| {
@@ -127,6 +131,27 @@ impl Program {
         let mut logs = self.logs.borrow().clone();
         logs.sort_by_key(|log| (log.instance.is_none(), log.instance));
         logs
+    }
+
+    /// Notes how far the log of an instance has come at the cluster's time `now`.
+    pub(super) fn note_output(&self, instance: InstanceId, now: Time) {
+        if let Some(counter) = self.counters.borrow_mut().get_mut(&instance) {
+            counter.update(now);
+        }
+    }
+
+    /// Copies a log. That of an instance gets the `marks`, which are in the order of time.
+    ///
+    /// # Errors
+    /// If a file cannot be read or written.
+    pub fn copy_log(&self, log: &LogFile, marks: &[Mark], to: &Path) -> io::Result<()> {
+        let counters = self.counters.borrow();
+        let Some(counter) = log.instance.and_then(|instance| counters.get(&instance)) else {
+            return std::fs::copy(self.path_of(log), to).map(drop);
+        };
+        let mut copy = BufWriter::new(File::create(to)?);
+        counter.growth.copy_with(marks, BufReader::new(File::open(self.path_of(log))?), &mut copy)?;
+        copy.flush()
     }
 
     /// Returns who has last run in a container.
@@ -199,11 +224,15 @@ impl Program {
         if self.output == Output::Shared {
             return Ok(None);
         }
+        let file = File::options().create(true).append(true).open(self.path_of(log))?;
         let mut logs = self.logs.borrow_mut();
         if logs.iter().all(|known| known.name != log.name) {
             logs.push(log.clone());
+            if let Some(instance) = log.instance {
+                self.counters.borrow_mut().insert(instance, Counter::new(File::open(self.path_of(log))?));
+            }
         }
-        File::options().create(true).append(true).open(self.path_of(log)).map(Some)
+        Ok(Some(file))
     }
 }
 

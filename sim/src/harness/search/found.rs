@@ -1,6 +1,7 @@
-//! The files that `trial test` saves for a failing seed.
+//! The files that `trial test` saves for a seed.
 
-use crate::harness::processes::Program;
+use crate::harness::explain::marks_for;
+use crate::harness::run::Run;
 use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -43,7 +44,7 @@ pub fn name_of(command: &[OsString]) -> String {
     Some(name.trim_start_matches('-')).filter(|name| !name.is_empty()).unwrap_or("service").to_owned()
 }
 
-/// The files of one failing seed.
+/// The files of one run.
 pub struct Found {
     pub session: PathBuf,
     pub scenario: Option<PathBuf>,
@@ -69,12 +70,7 @@ pub fn write(path: &Path, text: &str) -> Result<(), Problem> {
 impl Found {
     /// Saves the session and the output of a run, and the text of its scenario. A number follows `name` if an earlier
     /// failure has that name.
-    pub fn save(
-        program: &Program,
-        scenario: Option<&str>,
-        directory: &Path,
-        name: &str,
-    ) -> Result<Found, Problem> {
+    pub fn save(run: &Run, scenario: Option<&str>, directory: &Path, name: &str) -> Result<Found, Problem> {
         std::fs::create_dir_all(directory).map_err(cannot_write(directory))?;
         let file = |stem: &str, ending: &str| directory.join(format!("{stem}.{ending}"));
         let mut stem = name.to_owned();
@@ -83,9 +79,11 @@ impl Found {
             number += 1;
             stem = format!("{name}-{number}");
         }
+        let program = &run.program;
         for log in program.logs() {
             let path = file(&stem, &log.name);
-            std::fs::copy(program.path_of(&log), &path).map_err(cannot_write(&path))?;
+            let marks = log.instance.map_or(Vec::new(), |instance| marks_for(instance, &run.history));
+            program.copy_log(&log, &marks, &path).map_err(cannot_write(&path))?;
         }
         let mut found = Found { session: file(&stem, "session"), scenario: None };
         std::fs::copy(program.session_file(), &found.session).map_err(cannot_write(&found.session))?;

@@ -1,6 +1,8 @@
 //! Runs a plan with many seeds. It repeats, saves and shrinks the runs that fail.
 
 mod found;
+mod options;
+mod reduction;
 mod repeat;
 mod results;
 mod seeds;
@@ -8,7 +10,7 @@ mod shrink;
 mod without_faults;
 
 pub(crate) use found::name_of;
+pub(crate) use options::{Search, Seeds, Status};
 pub(crate) use repeat::Repeat;
 pub(crate) use results::{Progress, Results, SeedResult, Shrinking};
-pub(crate) use seeds::{Search, Seeds};
 pub(crate) use shrink::Shrunk;

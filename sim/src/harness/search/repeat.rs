@@ -301,6 +301,7 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
             SystemEvent::Stubbed { stub, .. } => format!("{stub} gets a request"),
             SystemEvent::Checked { .. } => "the check ends".to_owned(),
         },
+        Input::Service(ServiceEvent::FeedEnds) => "the feed ends early".to_owned(),
         Input::Service(ServiceEvent::Ends(_)) => "the run ends".to_owned(),
         Input::Service(ServiceEvent::Remark { .. }) | Input::Slipped(_) => {
             unreachable!("remarks are not compared, and virtual time does not fall behind")

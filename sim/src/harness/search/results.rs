@@ -6,6 +6,8 @@ use super::shrink::Shrunk;
 use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::{Judged, Outcome};
 use crate::harness::explain::Report;
+use crate::harness::faults::Feed;
+use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Fault, History};
 use std::time::Duration;
 
@@ -13,8 +15,10 @@ use std::time::Duration;
 pub(crate) struct Results {
     /// The seeds that have run, in their order.
     pub seeds: Vec<SeedResult>,
-    /// The number of seeds that have not.
-    pub left: u64,
+    /// The number of seeds that have not. It is `None` if only the time of the search is limited.
+    pub left: Option<u64>,
+    /// The random faults of the seeds that have run.
+    pub coverage: Coverage,
 }
 
 impl Results {
@@ -33,10 +37,15 @@ pub(crate) struct SeedResult {
     pub took: Duration,
     /// What a second run has shown, if there was one.
     pub repeat: Option<Repeat>,
-    /// The files of a failure.
+    /// The files of a failure, or of a passing run that was to be saved.
     pub found: Option<Found>,
     /// The random faults of the cluster that has failed.
     pub faults: Vec<Fault>,
+    pub feed: Feed,
+    /// Whether the same expectation fails without faults, if that was tried.
+    pub fails_without_faults: Option<bool>,
+    /// Whether the failure is shrunk after all seeds have run.
+    pub is_to_be_shrunk: bool,
     /// Only the first seed with each kind of failure has this, after all seeds have run.
     pub shrinking: Option<Shrinking>,
 }
@@ -57,10 +66,16 @@ impl SeedResult {
 pub(crate) enum Shrinking {
     /// The options turn shrinking off, or the failure has no random fault or no scenario file.
     NotTried,
-    Shrunk(Shrunk<Fault>),
+    Shrunk(Shrunk<Fault>, Box<ShrunkRun>),
     /// No further run has had the failure.
     NotRepeated,
     Interrupted,
+}
+
+/// A failing run with the faults that remain after shrinking.
+pub(crate) struct ShrunkRun {
+    pub report: Report,
+    pub found: Found,
 }
 
 /// What a search reports while it runs.

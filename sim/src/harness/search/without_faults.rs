@@ -5,13 +5,14 @@ use crate::harness::checks::Judged;
 use crate::harness::checks::baseline::learn;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::service::why_incomplete;
-use crate::harness::faults::{Schedule, Timing};
+use crate::harness::faults::{Feed, Schedule, Timing};
 use crate::harness::history::baseline::Baseline;
 use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::Plan;
-use crate::harness::run::{Calls, Groundwork, prepare, run};
+use crate::harness::run::{Calls, Control, Groundwork, prepare, run};
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 /// The seed and the timing of each run.
@@ -25,20 +26,23 @@ struct Ran {
 
 pub(super) struct WithoutFaults {
     pub groundwork: Groundwork,
-    /// The failures of the first run, once it has taken place.
-    failures: Mutex<Option<Vec<ServiceFailure>>>,
+    /// The failures of the first run, for each length of the feed with which it has taken place.
+    failures: Mutex<BTreeMap<Feed, Vec<ServiceFailure>>>,
 }
 
 /// Returns `None` if the run was cancelled.
 fn run_once(
     plan: &Plan,
     index: usize,
+    feed: Feed,
     groundwork: &Groundwork,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Option<Ran>, Problem> {
     let (seed, timing) = RUNS[index];
-    let schedule = Schedule::without_faults(timing);
-    let Some(mut run) = run(plan, &schedule, seed, groundwork, Calls::Untraced, is_cancelled)? else {
+    let schedule = Schedule::without_faults(timing, feed);
+    let Some(mut run) =
+        run(plan, &schedule, seed, groundwork, Calls::Untraced, Control::until(is_cancelled))?
+    else {
         return Ok(None);
     };
     let verdict = Judged::of(&run.history).verdict.service.expect("a plan has a service");
@@ -71,13 +75,13 @@ impl WithoutFaults {
     ) -> Result<Option<WithoutFaults>, Problem> {
         let mut groundwork = Groundwork { template: prepare(plan, is_cancelled)?, ..Groundwork::default() };
         if plan.service.needing_baseline().next().is_none() {
-            return Ok(Some(WithoutFaults { groundwork, failures: Mutex::new(None) }));
+            return Ok(Some(WithoutFaults { groundwork, failures: Mutex::default() }));
         }
         assert_eq!(pool.count, RUNS.len(), "the pool has a job for each run");
         let mut results = Vec::new();
         jobs::in_parallel(
             pool,
-            |index| run_once(plan, index, &groundwork, is_cancelled),
+            |index| run_once(plan, index, Feed::AsPlanned, &groundwork, is_cancelled),
             |result, _| {
                 results.push(result);
                 true
@@ -93,25 +97,31 @@ impl WithoutFaults {
             };
             groundwork.baselines.insert(expectation.to_string(), baseline);
         }
-        Ok(Some(WithoutFaults { groundwork, failures: Mutex::new(Some(first.failures.clone())) }))
+        Ok(Some(WithoutFaults {
+            groundwork,
+            failures: Mutex::new([(Feed::AsPlanned, first.failures.clone())].into()),
+        }))
     }
 
-    /// Returns whether an expectation fails in the same way without faults. The first call may run the plan.
+    /// Returns whether an expectation fails in the same way without faults. The first call for a feed runs the plan.
     ///
     /// # Errors
     /// If a cluster or the command does not start.
     pub fn has(
         &self,
         failure: &ServiceFailure,
+        feed: Feed,
         plan: &Plan,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<bool, Problem> {
         let mut failures = self.failures.lock().expect("no run panics");
-        if failures.is_none() {
-            *failures = run_once(plan, 0, &self.groundwork, is_cancelled)?.map(|ran| ran.failures);
+        if !failures.contains_key(&feed) {
+            failures.extend(
+                run_once(plan, 0, feed, &self.groundwork, is_cancelled)?.map(|ran| (feed, ran.failures)),
+            );
         }
         let is_same =
             |other: &ServiceFailure| other.kind == failure.kind && other.expectation == failure.expectation;
-        Ok(failures.iter().flatten().any(is_same))
+        Ok(failures.get(&feed).into_iter().flatten().any(is_same))
     }
 }

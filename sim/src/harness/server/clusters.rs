@@ -45,17 +45,18 @@ pub(crate) fn serve<'a>(
         // `trial serve` repeats its faults after a reset, and `trial test` continues with others.
         let series = if shared.service.is_some() { setup.resets } else { 0 };
         let injector = options.faults.as_ref().map(|generator| Injector::new(generator, series));
-        let (end, faults) = Server::new(&mut shared, &mut cluster, injector).run();
+        let (end, faults, coverage) = Server::new(&mut shared, &mut cluster, injector).run();
         // The calls that this cluster has not completed get their error now.
         shared.gateway.proceed();
         let snapshot = cluster.finish();
         if let Some(warning) = writer.as_mut().and_then(Writer::take_warning) {
             (shared.report)(Event::Warning(warning));
         }
-        let recording = options.record.clone().map(|path| InFile { path, cluster: setup.resets as usize });
+        let recording = options.record.clone().map(|path| InFile::new(path, setup.resets as usize));
         let ended = Event::Ended {
             history: Box::new(ClusterHistory {
                 faults,
+                coverage,
                 recording: recording.map(|file| Box::new(file) as Box<dyn Recording>),
                 ..snapshot.history()
             }),

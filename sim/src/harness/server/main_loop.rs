@@ -16,8 +16,9 @@ use crate::gateway::security::without_secret_settings;
 use crate::gateway::system::{Notice, Passing};
 use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
-use crate::harness::faults::{Injector, steps};
+use crate::harness::faults::{Injector, Opportunity, Service, steps};
 use crate::harness::history::baseline::Baselines;
+use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Ending, Fault};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
 use crate::harness::plan::ServicePlan;
@@ -121,10 +122,9 @@ impl<'run, 'a> Server<'run, 'a> {
             pace: None,
             memory: MemoryLimit::new(shared.options.memory),
             injector,
-            conductor: shared
-                .service
-                .clone()
-                .map(|service| Conductor::new(service, shared.gateway.host.clock())),
+            conductor: shared.service.clone().map(|service| {
+                Conductor::new(service, shared.gateway.host.clock(), shared.options.may_end_early)
+            }),
             is_announced: false,
             introduced: BTreeSet::new(),
             arrived: VecDeque::new(),
@@ -142,8 +142,8 @@ impl<'run, 'a> Server<'run, 'a> {
         }
     }
 
-    /// Runs the cluster to its end. Returns why it has ended, and its random faults.
-    pub fn run(mut self) -> (End, Vec<Fault>) {
+    /// Runs the cluster to its end. Returns why it has ended, its random faults, and what those have covered.
+    pub fn run(mut self) -> (End, Vec<Fault>, Coverage) {
         self.exchange();
         while self.end.is_none() {
             if self.cluster.now() < self.skips_to {
@@ -160,10 +160,9 @@ impl<'run, 'a> Server<'run, 'a> {
         if let Some(system) = &mut self.system {
             system.finish(&mut self.shared.gateway);
         }
-        (
-            self.end.expect("the loop has ended"),
-            self.injector.map_or(Vec::new(), |injector| injector.injected),
-        )
+        let (faults, coverage) =
+            self.injector.map(|injector| injector.finish(self.cluster)).unwrap_or_default();
+        (self.end.expect("the loop has ended"), faults, coverage)
     }
 
     /// Forwards the cluster's outputs and gives it the queued inputs, until neither are left.
@@ -192,6 +191,7 @@ impl<'run, 'a> Server<'run, 'a> {
             return self.stop(Stopped::Interrupted);
         }
         let now = self.cluster.now();
+        (self.shared.options.on_turn)(now, self.injector.as_ref().map_or(0, Injector::count));
         let mut due = self.supervision.due(self.cluster);
         for planned in [
             self.injector.as_ref().map(Injector::due),
@@ -210,6 +210,10 @@ impl<'run, 'a> Server<'run, 'a> {
             self.arrived.push_back(message);
         }
         self.supervision.advance(self.cluster, reached);
+        // In real time, a process prints without an event.
+        if self.shared.gateway.host.clock() == Clock::Real {
+            self.shared.instances.note_output_now_and_then(reached);
+        }
         self.check_memory();
     }
 
@@ -294,22 +298,22 @@ impl<'run, 'a> Server<'run, 'a> {
             Some(Action::Probe(probe)) => {
                 self.system.as_mut().expect("only a system has stores").probe(probe)
             }
+            Some(Action::EndFeed) => self.inputs.push_back(Input::Service(ServiceEvent::FeedEnds)),
             Some(Action::End(ending)) => self.end_service(ending),
             None => return false,
         }
         true
     }
 
-    /// Begins a random fault if one is due. Returns whether one was.
+    /// Begins an episode of random faults if one is due. Returns whether one was.
     fn inject(&mut self) -> bool {
         let (Some(injector), None) = (&mut self.injector, self.fault_list) else { return false };
         let now = self.cluster.now();
-        let allowed_since =
-            self.conductor.as_ref().map_or(Some(now), |conductor| conductor.allows_faults_since(now));
-        let is_stalled = self.conductor.as_ref().is_some_and(Conductor::is_stalled);
-        let Some(steps) =
-            allowed_since.and_then(|since| injector.next_fault(self.cluster, since, is_stalled))
-        else {
+        let always = Opportunity { since: now, until: Time::NEVER, service: Service::Working };
+        let opportunity =
+            self.conductor.as_ref().map_or(Some(always), |conductor| conductor.opportunity(now));
+        let list = self.last_list + 1;
+        let Some(steps) = opportunity.and_then(|it| injector.next_episode(self.cluster, it, list)) else {
             return false;
         };
         self.fault_list = Some(self.post(Steps::Built(steps)));
@@ -333,7 +337,7 @@ impl<'run, 'a> Server<'run, 'a> {
 
     /// Brings a cluster that is ending into a state in which its records can be judged.
     fn settle(&mut self) {
-        let has_faults = self.injector.as_ref().is_some_and(|injector| !injector.injected.is_empty());
+        let has_faults = self.injector.as_ref().is_some_and(|injector| injector.count() > 0);
         match self.end {
             Some(End::Failed(_)) => {}
             // The phases of a service include a recovery.
@@ -408,7 +412,9 @@ impl<'run, 'a> Server<'run, 'a> {
                 self.system.as_mut().expect("only a system has other processes").on_process(process, &event);
             }
             Message::Process(process, event) => {
-                for event in self.shared.instances.on_event(process, event, &self.shared.gateway) {
+                for event in
+                    self.shared.instances.on_event(process, event, self.cluster.now(), &self.shared.gateway)
+                {
                     let ends_test = self.is_test() && matches!(event, ServiceEvent::Exits { .. });
                     self.inputs.push_back(Input::Service(event));
                     if ends_test {
@@ -464,7 +470,7 @@ impl<'run, 'a> Server<'run, 'a> {
         match output {
             Output::Requested(request) => {
                 if let Some(injector) = &mut self.injector {
-                    injector.usage.add(request);
+                    injector.on_request(request);
                 }
             }
             Output::Response { connection, pieces } => gateway.respond(connection, pieces),
@@ -510,7 +516,9 @@ impl<'run, 'a> Server<'run, 'a> {
         if order == Order::Start && self.end.is_some() {
             return;
         }
-        if let Err(problem) = self.shared.instances.execute(instance, order, &mut self.shared.gateway) {
+        if let Err(problem) =
+            self.shared.instances.execute(instance, order, self.cluster.now(), &mut self.shared.gateway)
+        {
             self.end = Some(End::Failed(problem));
         } else if order == Order::Start && self.introduced.insert(instance) {
             let ports = self.shared.instances.ports_of(instance);
@@ -533,7 +541,7 @@ impl<'run, 'a> Server<'run, 'a> {
         } else if self.fault_list == Some(id) {
             self.fault_list = None;
             if let Err((_, reason)) = outcome {
-                let number = self.injector.as_ref().expect("a fault has its injector").injected.len();
+                let number = self.injector.as_ref().expect("a fault has its injector").count();
                 self.warn(format!("fault {number} of `--chaos` was not completed: {reason}"));
             }
         } else if self.recovery_list == Some(id) {

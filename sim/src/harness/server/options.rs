@@ -6,6 +6,7 @@ use crate::harness::history::ClusterHistory;
 use crate::harness::history::baseline::Baselines;
 use crate::harness::processes::Program;
 use crate::harness::system::Scope;
+use kafka::time::Time;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
@@ -23,6 +24,10 @@ pub(crate) struct Options<'a> {
     pub baselines: &'a Baselines,
     /// The random faults, which begin anew with each cluster.
     pub faults: Option<Generator>,
+    /// Whether the feed ends as soon as the output suggests a failure.
+    pub may_end_early: bool,
+    /// Gets the cluster's time, and its number of random faults, in each turn.
+    pub on_turn: &'a dyn Fn(Time, usize),
     /// Returns whether the server must stop.
     pub is_cancelled: &'a dyn Fn() -> bool,
 }

@@ -5,7 +5,8 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use simulator::base::nodes::Nodes;
 use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::step::Step;
+use simulator::scenarios::run::live::Observed;
+use simulator::scenarios::step::{Respond, Step};
 use simulator::scenarios::words::{Role, Span};
 use simulator::search::why::report::in_words;
 use simulator::search::why::slice::is_fault;
@@ -42,8 +43,17 @@ enum End {
 }
 
 impl Faults {
+    pub fn observe(&mut self, world: &World, observed: &Observed<'_>) {
+        match *observed {
+            Observed::Event => self.on_event(world),
+            Observed::Step(step) | Observed::Triggered(step) => self.on_step(world, step),
+            Observed::Skip { until } => self.on_skip(world.now(), until),
+            Observed::Opened(_) | Observed::Request { .. } | Observed::Response { .. } => {}
+        }
+    }
+
     /// Adds a step that is about to be executed.
-    pub fn on_step(&mut self, world: &World, step: &Step) {
+    fn on_step(&mut self, world: &World, step: &Step) {
         let now = world.now();
         let nodes = |roles: &[Role]| -> Vec<NodeId> {
             roles
@@ -88,12 +98,15 @@ impl Faults {
             undo @ (Step::GrantAcl(_) | Step::RevokeAcl(_) | Step::RestorePassword(_)) => {
                 return self.end(now, |end| matches!(end, End::Undo(own) if **own == *undo));
             }
-            Step::Kill(role) | Step::Shutdown(role) | Step::Pause(role) => End::Start(node(role)),
+            Step::Kill(role) | Step::LoseBroker(role) | Step::Shutdown(role) | Step::Pause(role) => {
+                End::Start(node(role))
+            }
             Step::PowerOff(off) => End::Start(node(&off.node)),
             Step::Cut(cut) => End::Heal([nodes(&cut.from.0), nodes(&cut.to.0)]),
             Step::SlowLink(link) => End::Heal([nodes(&link.from.0), nodes(&link.to.0)]),
             Step::Hold(which) | Step::Drop(which) => End::Release(which.name.clone()),
             Step::Delay(which) => End::Release(which.name.clone()),
+            Step::Respond(Respond { span: Some(span), .. }) => End::At(now + span.0),
             Step::Respond(respond) if respond.count.is_none() => End::Release(respond.name.clone()),
             Step::SlowCpu(_)
             | Step::Disk(_)
@@ -113,7 +126,7 @@ impl Faults {
     }
 
     /// Ends the faults whose brokers serve clients again.
-    pub fn on_event(&mut self, world: &World) {
+    fn on_event(&mut self, world: &World) {
         let serves = |node: &NodeId| {
             let is_broker = world.nodes.broker_nodes().any(|(_, broker)| broker == *node);
             !is_broker || world.nodes.broker(*node).is_some_and(|broker| broker.is_serving())
@@ -128,7 +141,7 @@ impl Faults {
     }
 
     /// Adds a `skip`, during which real clients get no responses and their transactions can time out.
-    pub fn on_skip(&mut self, at: Time, until: Time) {
+    fn on_skip(&mut self, at: Time, until: Time) {
         self.all.push(Fault {
             at,
             step: format!("`skip {}`", Span(until.since(at))),
@@ -156,8 +169,11 @@ impl Faults {
 
 /// Returns whether a step is a fault of the cluster or the network. The faults of clients are incidents.
 fn disturbs_cluster(step: &Step) -> bool {
-    use Step::{Evict, FenceProducer, Respond, TimeOutTransaction};
-    let is_for_client = matches!(step, Respond(_) | Evict(_) | FenceProducer(_) | TimeOutTransaction(_));
+    use Step::{Evict, FenceProducer, RejectRecord, TimeOutTransaction};
+    let is_for_client = matches!(
+        step,
+        Step::Respond(_) | RejectRecord(_) | Evict(_) | FenceProducer(_) | TimeOutTransaction(_)
+    );
     is_fault(step) && !is_for_client && !step.is_of_service()
 }
 

@@ -37,6 +37,9 @@ const LONGEST_CLIENT_ID: usize = 60;
 /// How long a client must have waited for a response before it closes its connection, for that to count as an outage.
 const LONG_WAIT: Micros = Micros(5_000_000);
 
+/// How long a response must have taken to be slow, unless its request asks the broker to wait.
+const SLOW: Micros = Micros(1_000_000);
+
 pub(super) struct Front<'a> {
     observer: Observer<'a>,
     /// The outputs of the session that its owner has not taken yet.
@@ -77,6 +80,12 @@ struct Connection {
     calls: VecDeque<Call>,
     /// The responses that have arrived so far for the requests of the oldest frame in `calls`.
     responses: Vec<Response>,
+}
+
+impl Connection {
+    fn has_waited_long(&self, now: Time) -> bool {
+        !self.calls.is_empty() && now >= self.used_at + LONG_WAIT
+    }
 }
 
 enum Call {
@@ -125,14 +134,30 @@ impl<'a> Front<'a> {
 
     /// Returns the real connections that have been unused for their broker's `connections.max.idle.ms`.
     pub fn idle_connections(&self, world: &World) -> Vec<u64> {
+        self.unused_for(world, &|broker| world.nodes.broker(broker)?.threads().connections_max_idle)
+    }
+
+    /// Returns the real connections that have been unused for the time that `limit` gives for their broker.
+    fn unused_for(&self, world: &World, limit: &dyn Fn(NodeId) -> Option<Micros>) -> Vec<u64> {
         let is_idle = |connection: &&Connection| {
             let broker = connection.ends.1;
-            let limit = world.nodes.broker(broker).and_then(|broker| broker.threads().connections_max_idle);
+            let since = connection.used_at.max(self.skipped_to);
             connection.calls.is_empty()
-                && limit.is_some_and(|limit| world.now() >= connection.used_at.max(self.skipped_to) + limit)
+                && limit(broker).is_some_and(|limit| world.now() >= since + limit)
                 && world.nodes.slot(broker).status == Status::Up
         };
         self.connections.values().filter(is_idle).map(|connection| connection.real).collect()
+    }
+
+    /// Closes the connections that have been unused for `span`, and returns their number.
+    pub fn close_idle(&mut self, world: &mut World, span: Micros) -> usize {
+        let idle = self.unused_for(world, &|_| Some(span));
+        for &real in &idle {
+            self.add_trouble(self.connections[&self.simulated[&real]].instance, Trouble::Disconnected, world);
+            self.close(world, real);
+            self.outputs.push_back(Output::Close { connection: real, refusal: None });
+        }
+        idle.len()
     }
 
     pub fn on_connecting(&mut self, real: u64, instance: InstanceId) {
@@ -282,12 +307,7 @@ impl<'a> Front<'a> {
         connection.used_at = world.now();
         for (version, request) in requests {
             (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
-            let mut requested = Requested { api: request.api(), version, acks: None, written: Vec::new() };
-            if let Request::Produce(produce) = &request {
-                requested.acks = Some(produce.acks);
-                requested.written.extend(produce.partitions.iter().map(|(partition, _)| partition.topic));
-            }
-            self.outputs.push_back(Output::Requested(requested));
+            self.outputs.push_back(Output::Requested(Requested::of(&request, version)));
             if let (Some(service), Some(instance)) = (&mut self.service, connection.instance) {
                 service.on_request(instance, &request);
             }
@@ -299,12 +319,16 @@ impl<'a> Front<'a> {
     /// Handles a connection that its client has closed.
     pub fn on_closed(&mut self, world: &mut World, real: u64) {
         if let Some(connection) = self.simulated.get(&real).map(|simulated| &self.connections[simulated])
-            && !connection.calls.is_empty()
-            && world.now() >= connection.used_at + LONG_WAIT
+            && connection.has_waited_long(world.now())
         {
             self.add_trouble(connection.instance, Trouble::Outage, world);
         }
         self.close(world, real);
+    }
+
+    /// Returns whether an instance has long been waiting for a response.
+    pub fn keeps_waiting(&self, instance: InstanceId, now: Time) -> bool {
+        self.connections.values().any(|one| one.instance == Some(instance) && one.has_waited_long(now))
     }
 
     fn add_trouble(&mut self, instance: Option<InstanceId>, trouble: Trouble, world: &World) {
@@ -353,9 +377,14 @@ impl<'a> Front<'a> {
     ) -> Result<(), String> {
         (self.observer)(world, Observed::Response { connection: simulated, response: &response });
         let connection = self.connections.get_mut(&simulated).expect("the connection is open");
-        connection.used_at = world.now();
+        let waited = world.now().since(std::mem::replace(&mut connection.used_at, world.now()));
         let mut service = self.service.as_mut().zip(connection.instance);
         if let Some((service, instance)) = &mut service {
+            let may_wait =
+                matches!(response, Response::Fetch(_) | Response::ShareFetch(_) | Response::JoinGroup(_));
+            if waited >= SLOW && !may_wait {
+                service.on_trouble(*instance, Trouble::SlowResponse, world.now());
+            }
             service.on_response(*instance, &response, world.now());
         }
         let last = EventId(world.events() - 1);

@@ -12,7 +12,8 @@ use simulator::simulation::World;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(super) fn health(world: &World) -> Health {
+/// The brokers in `lost` stay away, so the cluster is healthy without them.
+pub(super) fn health(world: &World, lost: &[NodeId]) -> Health {
     let nodes = &world.nodes;
     let mut servers = Vec::new();
     for node in (0..nodes.slots.len() as u16).map(NodeId) {
@@ -23,7 +24,7 @@ pub(super) fn health(world: &World) -> Health {
             Process::Broker(_) | Process::Controller(_) => slot.life > 0,
             _ => false,
         };
-        if is_server {
+        if is_server && !(lost.contains(&node) && slot.status == Status::Down) {
             servers.push(ServerHealth {
                 name: nodes.name(node).to_owned(),
                 status: slot.status,
@@ -34,18 +35,36 @@ pub(super) fn health(world: &World) -> Health {
     }
     let is_in_sync = nodes.active_controller().is_some()
         && nodes.brokers().all(|(_, broker)| broker.is_serving())
-        && nodes.control_plane().partitions().iter().all(|partition| is_complete(*partition, world));
+        && nodes.control_plane().partitions().iter().all(|partition| is_complete(*partition, world, lost));
     Health { servers, is_in_sync }
 }
 
-/// Returns whether a partition has a leader, and all its replicas exist and are in the ISR.
-fn is_complete(partition: TopicPartition, world: &World) -> bool {
+/// Returns whether a partition has a leader, and its ISR has exactly the replicas that are not on `lost` brokers.
+fn is_complete(partition: TopicPartition, world: &World, lost: &[NodeId]) -> bool {
     let view = ClusterView(world);
-    let is_in_sync = |broker: &BrokerId| {
-        let replica = world.nodes.broker_node(*broker).and_then(|node| view.replica(node, partition));
-        replica.is_some() && view.state(partition).is_some_and(|(state, _)| state.isr.contains(broker))
+    let is_in_place = |broker: &BrokerId| {
+        let Some(node) = world.nodes.broker_node(*broker) else { return false };
+        let is_in_sync = view.state(partition).is_some_and(|(state, _)| state.isr.contains(broker));
+        if lost.contains(&node) && !view.runs(node) {
+            return !is_in_sync;
+        }
+        is_in_sync && view.replica(node, partition).is_some()
     };
-    view.leader(partition).is_some() && view.assigned(partition).iter().all(is_in_sync)
+    view.leader(partition).is_some() && view.assigned(partition).iter().all(is_in_place)
+}
+
+/// Returns whether every partition would keep enough in-sync replicas without any one broker, and the quorum a
+/// majority.
+pub(super) fn can_lose_broker(world: &World) -> bool {
+    let nodes = &world.nodes;
+    let has_spare_replica = |partition: &TopicPartition| {
+        let leader = ClusterView(world).leader_replica(*partition);
+        leader.is_some_and(|(_, leader)| leader.isr.len() > leader.min_insync_replicas.max(1))
+    };
+    let controllers: Vec<NodeId> = nodes.controller_nodes().map(|(_, node)| node).collect();
+    let is_on_broker = nodes.broker_nodes().any(|(_, node)| controllers.contains(&node));
+    (!is_on_broker || controllers.len() >= 3)
+        && nodes.control_plane().partitions().iter().all(has_spare_replica)
 }
 
 /// Returns the partitions of a topic in their order.
@@ -161,7 +180,8 @@ fn accepts_writes(partition: TopicPartition, world: &World) -> bool {
 pub(super) fn replication(topic: Topic, world: &World) -> Option<Replication> {
     let partition = TopicPartition { topic, partition: 0 };
     Some(Replication {
-        replicas: ClusterView(world).assigned(partition).len(),
+        partitions: partitions(topic, world).last()?.partition + 1,
+        replicas: ClusterView(world).assigned(partition).iter().map(|broker| broker.0).collect(),
         min_insync_replicas: world.checks.history.get(partition)?.min_insync_replicas,
     })
 }

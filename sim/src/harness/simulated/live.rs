@@ -18,6 +18,7 @@ use kafka::ids::Topic;
 use kafka::time::Time;
 use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::simulation::instances::InstanceId;
 
@@ -127,7 +128,7 @@ impl Cluster for Simulated<'_> {
     }
 
     fn health(&self) -> Health {
-        inspect::health(self.session.world())
+        inspect::health(self.session.world(), self.session.run.lost_brokers())
     }
 
     fn progress(&self, service: &ServicePlan) -> i128 {
@@ -167,6 +168,19 @@ impl Cluster for Simulated<'_> {
 
     fn has_authorizer(&self) -> bool {
         self.session.world().nodes.brokers().any(|(_, broker)| broker.security_config().has_authorizer)
+    }
+
+    fn accepts_known_joiner(&self) -> bool {
+        let nodes = &self.session.world().nodes;
+        nodes.broker_nodes().all(|(_, node)| nodes.slot(node).era.rules.known_joiner.is_accepted())
+    }
+
+    fn can_lose_broker(&self) -> bool {
+        inspect::can_lose_broker(self.session.world())
+    }
+
+    fn has_taken_effect(&self, step: StepPlace) -> bool {
+        self.session.run.has_taken_effect(step)
     }
 
     fn idle_connections(&self) -> Vec<u64> {

@@ -35,6 +35,7 @@ mod state;
 pub(crate) mod story;
 mod system_observer;
 mod tail;
+mod tallies;
 mod traffic;
 pub(crate) mod why;
 

@@ -9,7 +9,7 @@ use crate::harness::history::{Log, Observations};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::Topic;
 use kafka::messages::{Request, Response};
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::observers::checkers::external::Report;
 use simulator::simulation::World;
 use simulator::simulation::instances::InstanceId;
@@ -101,6 +101,10 @@ impl ServiceObserver {
     /// `hit` is the fault that a transfer has got.
     pub fn on_system_event(&mut self, event: SystemEvent, hit: Option<Hit>, now: Time) {
         self.system.on_event(event, hit, now, Arc::make_mut(&mut self.observed));
+    }
+
+    pub fn on_shortened_feed(&mut self, span: Option<Micros>) {
+        self.observed().shortened_feed = span;
     }
 
     pub fn on_memory_full(&mut self) {

@@ -1,22 +1,30 @@
 //! The [`Recording`] of a simulated cluster, which answers each question with a replay.
 
+use super::fault_spans::Faults;
 use super::file::{Ending, SessionFile};
 use super::journal::Journal;
 use super::lift::lift;
 use super::traffic;
 use crate::harness::cluster::Input;
 use crate::harness::history::Recording;
-use crate::harness::history::traffic::{Followed, Traffic};
+use crate::harness::history::traffic::{FaultSpan, Followed, Traffic};
 use kafka::time::Time;
 use simulator::observers::checkers::external::Report;
 use simulator::scenarios::run::RunResult;
 use simulator::search::why::causes::causes;
 use simulator::search::why::failure::Failure;
+use std::cell::OnceCell;
 use std::path::PathBuf;
 
 impl Recording for Journal {
     fn traffic(&self, followed: &Followed) -> Option<Traffic> {
         traffic::collect(self, followed)
+    }
+
+    fn faults(&self) -> Vec<FaultSpan> {
+        let mut faults = Faults::default();
+        self.replay_observed(&mut |world, observed| faults.observe(world, &observed)).ok();
+        faults.into_spans()
     }
 
     fn reports(&self) -> Vec<(Time, Report)> {
@@ -38,12 +46,18 @@ impl Recording for Journal {
 
 /// One cluster in a session file, which is read when it is needed.
 pub(crate) struct InFile {
-    pub path: PathBuf,
+    path: PathBuf,
     /// The index of the cluster.
-    pub cluster: usize,
+    cluster: usize,
+    /// The faults, once a replay has shown them.
+    faults: OnceCell<Vec<FaultSpan>>,
 }
 
 impl InFile {
+    pub fn new(path: PathBuf, cluster: usize) -> InFile {
+        InFile { path, cluster, faults: OnceCell::new() }
+    }
+
     fn journal(&self) -> Option<Journal> {
         let recorded = SessionFile::read(&self.path).ok()?.clusters.into_iter().nth(self.cluster)?;
         matches!(recorded.ending, Ending::Complete(_)).then_some(recorded.journal)
@@ -52,7 +66,13 @@ impl InFile {
 
 impl Recording for InFile {
     fn traffic(&self, followed: &Followed) -> Option<Traffic> {
-        self.journal()?.traffic(followed)
+        let traffic = self.journal()?.traffic(followed)?;
+        self.faults.get_or_init(|| traffic.faults.clone());
+        Some(traffic)
+    }
+
+    fn faults(&self) -> Vec<FaultSpan> {
+        self.faults.get_or_init(|| self.journal().map_or(Vec::new(), |journal| journal.faults())).clone()
     }
 
     fn reports(&self) -> Vec<(Time, Report)> {

@@ -117,9 +117,9 @@ impl<'a> Session<'a> {
             ServiceEvent::Connects { instance, connection } => self.front.on_connecting(connection, instance),
             ServiceEvent::Exits { instance, exit } => {
                 world.hash_of_service(exit.to_string().as_bytes());
-                if let Some(service) = &mut self.front.service
-                    && !inspect::is_available(world)
-                {
+                let is_outage =
+                    self.front.keeps_waiting(instance, world.now()) || !inspect::is_available(world);
+                if let Some(service) = self.front.service.as_mut().filter(|_| is_outage) {
                     service.on_trouble(instance, Trouble::Outage, world.now());
                 }
             }
@@ -131,6 +131,13 @@ impl<'a> Session<'a> {
             ServiceEvent::Remark { instance, text } => world.remark_on_instance(instance, &text),
             ServiceEvent::Stalls { instance, millis } => world.remark_on_instance(instance, &stall(millis)),
             ServiceEvent::System(event) => self.on_system_event(event),
+            ServiceEvent::FeedEnds => {
+                let span = self.run.end_feed();
+                if let Some(service) = &mut self.front.service {
+                    service.on_shortened_feed(span);
+                }
+                self.proceed();
+            }
             ServiceEvent::Ends(ending) => self.ending = Some(ending),
         }
     }
@@ -181,6 +188,13 @@ impl<'a> Session<'a> {
                 Notice::Skip { until, expire } => {
                     self.front.begin_skip(self.run.world().now(), until, expire);
                     Output::Skipping { until }
+                }
+                Notice::CloseIdle { idle_for, step } => {
+                    let closed = self.front.close_idle(self.run.world_mut(), idle_for);
+                    if let Some(step) = step.filter(|_| closed == 0) {
+                        self.run.on_no_effect(step);
+                    }
+                    continue;
                 }
             };
             self.front.outputs.push_back(output);

@@ -1,6 +1,7 @@
 //! The state of a session at its end, and the history that follows from it.
 
 use super::audit;
+use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{ClusterHistory, ServiceHistory};
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::scenarios::run::RunResult;
@@ -31,6 +32,7 @@ impl Snapshot {
             service: self.service.clone(),
             incidents: world.incidents.clone(),
             faults: Vec::new(),
+            coverage: Coverage::default(),
             missed_faults: (effects.added - effects.applied) as u64,
             applied_faults: effects.applied as u64,
             recording: None,

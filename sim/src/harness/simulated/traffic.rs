@@ -2,24 +2,32 @@
 
 use super::fault_spans::Faults;
 use super::journal::Journal;
+use super::tallies::{Sent, Tallies, error_in};
 use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::history::Place;
 use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Stall, StoredOffset, Traffic};
 use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::log::records::TRANSACTIONAL;
 use kafka::messages::fetch::{FetchResponse, IsolationLevel};
+use kafka::messages::list_offsets::OffsetQuery;
 use kafka::messages::produce::ProduceRequest;
 use kafka::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use kafka::messages::share_fetch::ShareFetchResponse;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::share::{AcknowledgeType, TopicIdPartition};
+use kafka::time::{Micros, Time};
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::live::Observed;
 use simulator::simulation::World;
+use simulator::simulation::incidents::What;
+use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
+
+/// How long before the end of a run a request may have been sent, without its lack of a response meaning anything.
+const UNDER_WAY: Micros = Micros(5_000_000);
 
 /// Returns `None` if the session cannot be replayed, or its records have no ids.
 pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic> {
@@ -30,9 +38,17 @@ pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic>
         connections: BTreeMap::new(),
         has_fetched_beyond: false,
         groups: BTreeMap::new(),
+        expected: BTreeMap::new(),
+        tallies: Tallies::new(followed.counted_since),
     };
     let end = journal.replay_observed(&mut |world, observed| collector.observe(world, observed)).ok()?;
-    let mut traffic = Traffic { faults: collector.faults.into_spans(), ..collector.traffic };
+    for request in collector.connections.into_values().flat_map(|connection| connection.unanswered) {
+        if request.sent.at + UNDER_WAY < end.result.ended {
+            collector.tallies.add(request.sent, None);
+        }
+    }
+    let tallies = collector.tallies.into_all();
+    let mut traffic = Traffic { faults: collector.faults.into_spans(), tallies, ..collector.traffic };
     if let Some((partition, Offset(offset))) = followed.place {
         let world = &end.result.world;
         for account in world.checks.share_accounts(&world.nodes) {
@@ -59,10 +75,13 @@ struct Collector<'a> {
     has_fetched_beyond: bool,
     /// The groups that have asked to commit an offset of the record's partition, each with its last stored offset.
     groups: BTreeMap<Arc<str>, Option<Offset>>,
+    /// For each instance, the offset up to which it has got the record's partition or has asked for it, and when.
+    expected: BTreeMap<Option<InstanceId>, (Offset, Time)>,
+    tallies: Tallies,
 }
 
-#[derive(Default)]
 struct Connection {
+    broker: Arc<str>,
     unanswered: VecDeque<Unanswered>,
     /// The offset from which the connection last asked to fetch the record's partition.
     position: Option<Offset>,
@@ -70,6 +89,7 @@ struct Connection {
 
 /// A request whose response has not arrived yet.
 struct Unanswered {
+    sent: Sent,
     client_id: Arc<str>,
     /// The positions of its entries in [`Traffic::exchanges`].
     exchanges: Range<usize>,
@@ -78,20 +98,23 @@ struct Unanswered {
 
 impl Collector<'_> {
     fn observe(&mut self, world: &World, observed: Observed<'_>) {
+        self.faults.observe(world, &observed);
         match observed {
             Observed::Request { connection, client_id, request } => {
                 self.on_request(world, connection, client_id, request)
             }
             Observed::Response { connection, response } => self.on_response(world, connection, response),
-            Observed::Opened(connection) => {
-                self.connections.insert(connection, Connection::default());
+            Observed::Opened(id) => {
+                let broker = world.nodes.name(world.broker_of_external(id)).into();
+                let connection = Connection { broker, unanswered: VecDeque::new(), position: None };
+                for request in
+                    self.connections.insert(id, connection).into_iter().flat_map(|it| it.unanswered)
+                {
+                    self.tallies.add(request.sent, None);
+                }
             }
-            Observed::Event => {
-                self.faults.on_event(world);
-                self.note_stored_offsets(world);
-            }
-            Observed::Step(step) | Observed::Triggered(step) => self.faults.on_step(world, step),
-            Observed::Skip { until } => self.faults.on_skip(world.now(), until),
+            Observed::Event => self.note_stored_offsets(world),
+            Observed::Step(_) | Observed::Triggered(_) | Observed::Skip { .. } => {}
         }
     }
 
@@ -110,24 +133,32 @@ impl Collector<'_> {
             Request::Produce(produce) => self.writes(produce),
             Request::EndTxn(end) => vec![About::Ended { producer: end.producer.0, is_commit: end.committed }],
             Request::InitProducerId(init) if init.transactional_id.is_some() => vec![About::Initialized],
-            _ => Vec::from_iter(self.of_consumer(world, connection, request)),
+            _ => self
+                .of_consumer(world, connection, request)
+                .into_iter()
+                .chain(self.jump(world, connection, request))
+                .collect(),
         };
+        let instance = world.instances.of_connection(connection);
+        let broker = Arc::clone(&self.connection(connection).broker);
         let first = self.traffic.exchanges.len();
         for about in all {
             self.traffic.exchanges.push(Exchange {
                 at: world.now(),
-                instance: world.instances.of_connection(connection),
+                instance,
                 client_id: client_id.clone(),
+                broker: Arc::clone(&broker),
                 transactional_id: transactional_id(request).cloned(),
                 api: request.api(),
                 // Such a request shows the consumer's position, whatever its response is.
-                result: matches!(about, About::FetchedBeyond(_)).then_some(Ok(())),
+                result: matches!(about, About::FetchedBeyond(_) | About::Jumped { .. }).then_some(Ok(())),
                 about,
             });
         }
         let exchanges = first..self.traffic.exchanges.len();
         let isolation = request.as_fetch().map(|fetch| fetch.isolation);
         self.connection(connection).unanswered.push_back(Unanswered {
+            sent: Sent { at: world.now(), instance, api: request.api(), broker },
             client_id: client_id.clone(),
             exchanges,
             isolation,
@@ -176,6 +207,17 @@ impl Collector<'_> {
             Request::TxnOffsetCommit(commit) => {
                 (&commit.group.group, commit.group.generation, &commit.partitions, Some(commit.producer.0))
             }
+            Request::OffsetFetch(fetch) => {
+                let is_asked = fetch.partitions.as_ref().is_some_and(|all| all.contains(&partition));
+                return is_asked.then_some(About::AskedForCommitted(None));
+            }
+            Request::ListOffsets(list) => {
+                let is_asked = list
+                    .partitions
+                    .iter()
+                    .any(|(own, query, _)| (*own, *query) == (partition, OffsetQuery::Latest));
+                return is_asked.then_some(About::AskedForEnd(None));
+            }
             Request::ShareFetch(fetch) => return acknowledged(&fetch.session, place, world),
             Request::ShareAcknowledge(session) => return acknowledged(session, place, world),
             _ => {
@@ -203,13 +245,39 @@ impl Collector<'_> {
         })
     }
 
+    /// Returns the entry for a Fetch request with which a consumer leaves the record out.
+    fn jump(&mut self, world: &World, connection: ConnectionId, request: &Request) -> Option<About> {
+        let (partition, offset) = self.traffic.followed.place?;
+        let to = request.as_fetch()?.partitions.iter().find(|one| one.partition == partition)?.fetch_offset;
+        let instance = world.instances.of_connection(connection);
+        let mut expected = Offset::ZERO;
+        if let Some(&(reached, at)) = self.expected.get(&instance) {
+            let mut since = world.incidents.iter().rev().take_while(|incident| incident.at > at);
+            if !since.any(|incident| incident.instance == instance && incident.what == What::Started) {
+                expected = reached;
+            }
+        }
+        // A consumer also goes back, as when it gets a partition again.
+        self.expected.insert(instance, (to, world.now()));
+        let committed = self.groups.values().copied().max().flatten();
+        (expected <= offset && offset < to && committed <= Some(offset))
+            .then_some(About::Jumped { to, committed })
+    }
+
     fn on_response(&mut self, world: &World, connection: ConnectionId, response: &Response) {
         let request = self.connection(connection).unanswered.pop_front().expect("a response has a request");
         let place = self.traffic.followed.place;
         for exchange in &mut self.traffic.exchanges[request.exchanges] {
             add_result(exchange, response, place.map(|(partition, _)| partition), world);
         }
+        self.tallies.add(request.sent.clone(), Some(error_in(response).map_or(Ok(()), Err)));
         let Some(place) = place else { return };
+        if let Response::Fetch(fetch) = response
+            && let Some(own) = fetch.partitions.iter().find(|one| one.partition == place.0)
+            && let Some(last) = own.records.last()
+        {
+            self.expected.insert(request.sent.instance, (last.header.next_offset(), world.now()));
+        }
         let (api, about) = match (response, request.isolation) {
             (Response::ShareFetch(fetch), _) => (ApiKey::ShareFetch, acquired(fetch, place, world)),
             (Response::Fetch(fetch), Some(isolation)) => {
@@ -222,6 +290,7 @@ impl Collector<'_> {
                 at: world.now(),
                 instance: world.instances.of_connection(connection),
                 client_id: request.client_id,
+                broker: request.sent.broker,
                 transactional_id: None,
                 api,
                 about,
@@ -294,7 +363,17 @@ fn add_result(exchange: &mut Exchange, response: &Response, input: Option<TopicP
         session.error.map(Err).or(own)
     };
     exchange.result = match (&mut exchange.about, response) {
-        (About::FetchedBeyond(_), _) => return,
+        (About::FetchedBeyond(_) | About::Jumped { .. }, _) => return,
+        (About::AskedForCommitted(answer), Response::OffsetFetch(fetch)) => {
+            let own = fetch.partitions.iter().find(|(partition, _)| Some(*partition) == input);
+            *answer = own.and_then(|(_, result)| Some((result.as_ref().ok()?.offset, world.now())));
+            result_for(input)
+        }
+        (About::AskedForEnd(answer), Response::ListOffsets(list)) => {
+            let own = list.partitions.iter().find(|(partition, _)| Some(*partition) == input);
+            *answer = own.and_then(|(_, result)| Some(result.as_ref().ok()?.offset));
+            result_for(input)
+        }
         (_, Response::ShareFetch(fetch)) => confirmed(&fetch.session),
         (_, Response::ShareAcknowledge(session)) => confirmed(session),
         (About::Produced(produced), Response::Produce(produce)) => {

@@ -38,6 +38,7 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/internals.js"),
     include_str!("../../../page/load.js"),
     include_str!("../../../page/journey.js"),
+    include_str!("../../../page/failure.js"),
     include_str!("../../../page/subjects.js"),
     include_str!("../../../page/player.js"),
     include_str!("../../../page/hands.js"),

@@ -58,7 +58,12 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
         let of_node = metrics.entry(world.nodes.name(*node)).or_insert_with(|| Value::Object(Map::new()));
         of_node[*name] = changes(series, event, |value| number(*value));
     }
-    let owners = moments.owners.iter().filter(|(_, series)| series.0.iter().any(|(_, owns)| owns.is_some()));
+    let real = moments.details.real_members.owners.iter().map(|((node, _), series)| (node, series));
+    let owners = moments
+        .owners
+        .iter()
+        .chain(real)
+        .filter(|(_, series)| series.0.iter().any(|(_, owns)| owns.is_some()));
     let owners = owners.map(|(node, series)| {
         let owns = |owns: &Option<simulator::observers::timeline::Owns>| match owns {
             Some(owns) => {

@@ -3,12 +3,15 @@
 mod chaos;
 mod lists;
 mod resets;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod search;
 #[cfg(unix)]
 mod security;
 #[cfg(unix)]
 mod services;
 #[cfg(unix)]
 mod signals;
+mod steps;
 mod story;
 mod support;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 /// One broker, and topics with one partition, so that the id of a record follows from its offset.
-const CLUSTER: &str = r#""cluster": {"brokers": 1, "topics": {"orders": {"partitions": 1}, "invoices": {"partitions": 1}},
+pub const CLUSTER: &str = r#""cluster": {"brokers": 1, "topics": {"orders": {"partitions": 1}, "invoices": {"partitions": 1}},
     "settings": {"offsets.topic.num.partitions": 1}}"#;
 
 /// Copies `orders` to `invoices`, if the variable MODE says how.
@@ -16,7 +16,11 @@ const CLUSTER: &str = r#""cluster": {"brokers": 1, "topics": {"orders": {"partit
 #[allow(clippy::disallowed_methods, reason = "a real service waits in real time")]
 fn service() {
     let Ok(mode) = std::env::var("MODE") else { return };
-    let mut client = Client::new(connect(&std::env::var("BOOTSTRAP_SERVERS").unwrap()), "billing");
+    let stream = connect(&std::env::var("BOOTSTRAP_SERVERS").unwrap());
+    if mode == "impatient" {
+        stream.set_read_timeout(Some(Duration::from_secs(6))).unwrap();
+    }
+    let mut client = Client::new(stream, "billing");
     let pause = || std::thread::sleep(Duration::from_millis(50));
     let marker = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("started");
     let is_first_process = std::fs::File::create_new(marker).is_ok();
@@ -28,7 +32,18 @@ fn service() {
             None => pause(),
         }
     };
+    if mode == "jumps" && !is_first_process {
+        position = client.end_offset("orders");
+    }
     loop {
+        if mode == "storms" {
+            client.fetch("orders", position);
+            for _ in 0..10 {
+                client.produce("missing", -1, "order");
+            }
+            pause();
+            continue;
+        }
         let end = client.end_offset("orders");
         client.fetch("orders", position);
         if end > position && !is_stuck {
@@ -71,7 +86,7 @@ pub fn trial(folder: &Path, mode: &str, arguments: &[&str]) -> Ran {
 }
 
 /// Runs [`service`] in `mode` for 2 s, with `faults` after half a second.
-fn tested(folder: &Path, (mode, guarantee): (&str, &str), faults: &str, options: &[&str]) -> Ran {
+pub fn tested(folder: &Path, (mode, guarantee): (&str, &str), faults: &str, options: &[&str]) -> Ran {
     let file = format!(r#"{{{CLUSTER}, "steps": [{{"run_for": "500ms"}}{faults}]}}"#);
     std::fs::write(folder.join("cluster.json"), file).unwrap();
     let (expect, own) = (format!("orders:invoices:{guarantee}"), std::env::current_exe().unwrap());
@@ -82,14 +97,14 @@ fn tested(folder: &Path, (mode, guarantee): (&str, &str), faults: &str, options:
     trial(folder, mode, &[&before[..], &shape, options, &command].concat())
 }
 
-fn saved_session(folder: &Path) -> String {
+pub fn saved_session(folder: &Path) -> String {
     let mut saved = std::fs::read_dir(folder.join("found")).unwrap().map(|file| file.unwrap().path());
-    saved.find(|path| path.extension().unwrap() == "session").unwrap().display().to_string()
+    saved.find(|path| path.extension().is_some_and(|it| it == "session")).unwrap().display().to_string()
 }
 
 /// Runs the cases at the same time, because they mostly wait. Each gets an empty folder.
 #[allow(clippy::disallowed_methods, reason = "the cases wait for other processes")]
-fn together(cases: &[&(dyn Fn(&Path) + Sync)]) {
+pub fn together(cases: &[&(dyn Fn(&Path) + Sync)]) {
     std::thread::scope(|threads| {
         for case in cases {
             threads.spawn(|| case(tempfile::tempdir().unwrap().path()));

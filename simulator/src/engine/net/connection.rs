@@ -207,6 +207,12 @@ impl Connections {
         (connection.id == id).then_some(connection)
     }
 
+    /// Returns the node that has accepted a connection, or `None` if that has been removed.
+    pub fn acceptor(&self, id: ConnectionId) -> Option<NodeId> {
+        let connection = self.slots.get((id.0 & ((1 << SLOT_BITS) - 1)) as usize)?.connection.as_ref()?;
+        (connection.id == id).then_some(connection.acceptor)
+    }
+
     /// Removes a connection from the table if it has ended on both sides and none of its requests is waiting for a
     /// response.
     pub fn reap(&mut self, id: ConnectionId) {

@@ -18,6 +18,8 @@ pub struct MessageRules {
     next: u32,
     /// The totals of the rules that were removed.
     removed: Effects,
+    /// The removed rules that had found a message.
+    applied: std::collections::BTreeSet<MessageRuleId>,
     /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
     /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
     pub(crate) controllers: Vec<NodeId>,
@@ -90,8 +92,15 @@ impl MessageRules {
     /// Removes a rule that holds, delays or drops messages. Does nothing if the rule has already been removed.
     pub fn remove(&mut self, id: MessageRuleId) {
         if let Some(index) = self.rules.iter().position(|rule| rule.id == id) {
-            self.removed.count(&self.rules.remove(index));
+            let rule = self.rules.remove(index);
+            self.removed.count(&rule);
+            self.applied.extend((rule.taken > 0).then_some(id));
         }
+    }
+
+    /// Returns whether a rule has found a message, even if it was removed since.
+    pub(crate) fn has_applied(&self, id: MessageRuleId) -> bool {
+        self.taken(id) > 0 || self.applied.contains(&id)
     }
 
     pub(crate) fn effects(&self) -> Effects {

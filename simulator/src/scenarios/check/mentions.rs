@@ -24,6 +24,15 @@ pub enum NodeKinds {
     Nodes,
 }
 
+/// Checks that the cluster of the step at `path` has real clients.
+pub(in crate::scenarios) fn real_clients(names: &Names, path: &Path) -> Result<(), Found> {
+    if names.has_real_clients {
+        return Ok(());
+    }
+    let problem = Problem::new("this step is about real clients, and there are none");
+    Err((path.clone(), problem.help("use `trial test` or `trial serve`")))
+}
+
 /// Validates an explanatory text in a scenario file ([`Sentence`]). The text must not be empty. If it has variants for
 /// different Kafka releases, those releases must exist.
 pub fn sentence(sentence: &Sentence, path: &Path) -> Result<(), Found> {

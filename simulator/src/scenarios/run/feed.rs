@@ -19,6 +19,8 @@ pub struct Feed {
     series: Vec<(Series, u64)>,
     began: Time,
     span: Micros,
+    /// No record is sent before this time.
+    paused_until: Time,
     /// The percentage of the records that are aborted.
     aborted: u64,
     /// `None` if all feeds are commands.
@@ -55,6 +57,7 @@ impl Feed {
             series: Series::all_of(service).into_iter().map(|series| (series, 0)).collect(),
             began: nodes.now,
             span: service.span(),
+            paused_until: Time::ZERO,
             aborted,
             producer: nodes.find(FEEDER),
             unanswered: 0,
@@ -67,11 +70,23 @@ impl Feed {
         self.began + self.span
     }
 
+    /// Ends the feed with its current second. Returns how long it then lasts.
+    pub(super) fn end(&mut self, now: Time) -> Micros {
+        self.span = self.span.min(Micros((now.since(self.began).0 + 1).next_multiple_of(1_000_000)));
+        self.span
+    }
+
+    pub(super) fn pause_until(&mut self, time: Time) {
+        self.paused_until = self.paused_until.max(time);
+    }
+
+    pub(super) fn has_records(&self) -> bool {
+        self.next_record().is_some()
+    }
+
     /// Returns whether every record is written or has failed, and every transaction has ended.
     pub fn is_done(&self) -> bool {
-        self.next_record().is_none()
-            && self.unanswered == 0
-            && !self.aborter.as_ref().is_some_and(Aborter::has_work)
+        !self.has_records() && self.unanswered == 0 && !self.aborter.as_ref().is_some_and(Aborter::has_work)
     }
 
     /// Returns the time of the next record, and the position of its series.
@@ -81,7 +96,9 @@ impl Feed {
             .iter()
             .enumerate()
             .filter(|(_, (series, sent))| *sent < series.rate.count_in(self.span));
-        unfinished.map(|(position, (series, sent))| (self.began + series.rate.time_of(*sent), position)).min()
+        let times =
+            unfinished.map(|(position, (series, sent))| (self.began + series.rate.time_of(*sent), position));
+        times.min().map(|(at, position)| (at.max(self.paused_until), position))
     }
 
     /// Returns when [`Feed::proceed`] must be called next.

@@ -7,6 +7,7 @@
 use super::feed::Feed;
 use super::plan::plan;
 use super::stages::Task;
+use super::step_effects::{StepEffects, StepPlace};
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
 use crate::base::nodes::CLIENT_PREFIX;
 use crate::engine::net::link::LOOPBACK_LATENCY;
@@ -67,6 +68,9 @@ pub enum Notice {
     ListDone { id: u64, outcome: Result<Vec<String>, ListError> },
     /// Virtual time must pass at once until `until`. The group members of `expire` send no heartbeats meanwhile.
     Skip { until: Time, expire: Vec<NodeId> },
+    /// The connections that have had no request for this time must be closed. If there is none, the owner must call
+    /// [`LiveRun::on_no_effect`] with the step.
+    CloseIdle { idle_for: Micros, step: Option<StepPlace> },
 }
 
 /// The reason why a list of steps did not complete.
@@ -87,7 +91,13 @@ pub(super) struct Live<'a> {
     failures: Vec<Unmet>,
     /// The brokers that were restarted before their previous ZooKeeper session had expired, and are not up yet.
     restarted_early: Vec<NodeId>,
+    /// The brokers that `lose_broker` has killed.
+    lost_brokers: Vec<NodeId>,
+    pub effects: StepEffects,
 }
+
+/// The time after which most clusters accept real clients.
+pub const USUAL_START_UP: Micros = Micros(5_000_000);
 
 /// How a live run begins.
 pub struct Start<'a> {
@@ -166,7 +176,7 @@ impl<'a> LiveRun<'a> {
         };
         // The clocks are set in advance for the usual duration of start-up. If start-up takes a different time, start
         // the cluster again with the clocks set for that duration.
-        let usual = Time(5_000_000);
+        let usual = Time::ZERO + USUAL_START_UP;
         let mut runner = boot(usual)?;
         if runner.world.now() != usual {
             runner = boot(runner.world.now())?;
@@ -181,6 +191,8 @@ impl<'a> LiveRun<'a> {
             feed: None,
             failures: Vec::new(),
             restarted_early: Vec::new(),
+            lost_brokers: Vec::new(),
+            effects: StepEffects::default(),
         });
         let steps = ready.scenario().steps.clone();
         runner.add_named_clients(&steps);
@@ -284,6 +296,27 @@ impl<'a> LiveRun<'a> {
         self.live().feed.as_ref()
     }
 
+    /// Ends the feed before its planned time. Returns how long it then lasts, if it has begun.
+    pub fn end_feed(&mut self) -> Option<Micros> {
+        let now = self.world().now();
+        self.waits_until = None;
+        Some(self.runner.live().feed.as_mut()?.end(now))
+    }
+
+    /// Returns the brokers that a step has killed for good.
+    pub fn lost_brokers(&self) -> &[NodeId] {
+        &self.live().lost_brokers
+    }
+
+    /// Returns whether a step of a posted list has been executed, and has had an effect so far.
+    pub fn has_taken_effect(&self, step: StepPlace) -> bool {
+        self.live().effects.has_taken_effect(step, self.world())
+    }
+
+    pub fn on_no_effect(&mut self, step: StepPlace) {
+        self.runner.live().effects.withdraw(step);
+    }
+
     /// Returns the result that the run would have if it ended now. The run itself is not changed.
     pub fn result(&self) -> RunResult {
         let mut copy = self.runner.fork().runner(self.runner.ready, self.runner.era);
@@ -331,6 +364,27 @@ impl<'a> Runner<'a> {
 
     pub(in crate::scenarios) fn start_feed(&mut self, feed: Feed) {
         self.live().feed = Some(feed);
+    }
+
+    pub(in crate::scenarios) fn has_records_to_feed(&self) -> bool {
+        self.live.as_ref().and_then(|live| live.feed.as_ref()).is_some_and(Feed::has_records)
+    }
+
+    pub(in crate::scenarios) fn pause_feed(&mut self, span: Micros) {
+        let until = self.world.now() + span;
+        if let Some(feed) = &mut self.live().feed {
+            feed.pause_until(until);
+        }
+    }
+
+    pub(in crate::scenarios) fn lose_broker(&mut self, node: NodeId) {
+        self.world.kill(node);
+        self.live().lost_brokers.push(node);
+    }
+
+    pub(in crate::scenarios) fn close_idle(&mut self, idle_for: Micros) {
+        let live = self.live();
+        live.notices.push_back(Notice::CloseIdle { idle_for, step: live.effects.current });
     }
 
     /// Sends the records of the feed that are due. Returns when to call this again.
@@ -460,7 +514,9 @@ impl<'a> Runner<'a> {
 
     /// Executes the steps of a list until one must wait. Returns whether the list is still running.
     fn continue_list(&mut self, list: &mut List) -> bool {
-        let outcome = match self.execute(list) {
+        let executed = self.execute(list);
+        self.live().effects.current = None;
+        let outcome = match executed {
             Ok(false) => return true,
             Ok(true) => Ok(std::mem::take(&mut list.warnings)),
             Err(stop) => Err(stop),
@@ -481,6 +537,7 @@ impl<'a> Runner<'a> {
         loop {
             let now = self.world.now();
             let path = list.path.index(list.index);
+            self.live().effects.current = list.id.map(|id| StepPlace { list: id, index: list.index });
             let Some((_, ends)) = list.wait else {
                 let ends = match list.steps.get(list.index) {
                     Some(step) => {
@@ -545,16 +602,22 @@ impl<'a> Runner<'a> {
             Step::RunUntil(until) => Some(until.begin(self)),
             _ => {
                 let is_strict = self.tracker.is_some() && !matches!(step, Step::MayMiss(_));
-                if let Some(why) = step.no_effect(self).filter(|_| is_strict) {
-                    self.check_topics(step, path)?;
-                    return Err(self.unmet(
-                        format!("`{}` would have no effect: {why}", step.verb()),
-                        &[],
-                        path,
-                    ));
+                match step.no_effect(self) {
+                    Some(why) if is_strict => {
+                        self.check_topics(step, path)?;
+                        let what = format!("`{}` would have no effect: {why}", step.verb());
+                        return Err(self.unmet(what, &[], path));
+                    }
+                    Some(_) => {}
+                    None => self.live().effects.begin(),
                 }
+                let last_rule = |run: &Runner<'_>| run.message_rules.last().map(|(_, rule)| *rule);
+                let earlier = last_rule(self);
                 self.show(Observed::Step(step));
                 self.attempt(step, path.clone(), false)?;
+                if let Some(rule) = last_rule(self).filter(|rule| Some(*rule) > earlier) {
+                    self.live().effects.await_message(rule);
+                }
                 None
             }
         })

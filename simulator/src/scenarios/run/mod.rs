@@ -46,7 +46,7 @@ mod recovery;
 mod result;
 pub(in crate::scenarios) mod sends;
 mod stages;
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command runs a guided search"))]
+pub mod step_effects;
 pub mod stepper;
 pub(in crate::scenarios) mod traffic;
 pub(in crate::scenarios) mod transforms;
@@ -308,6 +308,11 @@ impl<'a> Runner<'a> {
 
     fn say_no_effect(&mut self, why: &str) {
         self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
+        if let Some(live) = &mut self.live
+            && let Some(step) = live.effects.current
+        {
+            live.effects.withdraw(step);
+        }
     }
 
     /// Executes a scenario step that is marked as allowed to have no effect (`may_miss`). If the step fails, the run

@@ -309,10 +309,9 @@ impl Runner<'_> {
                 "no disk operation of {process} was affected by the disk fault",
                 process = name(node)
             )),
-            Needs::Message(rule) => (network.rules.taken(*rule) == 0
-                && !self.world.request_faults.has_applied(*rule)
-                && !self.world.system.has_applied(*rule))
-            .then(|| "no message matched the step's filter".to_owned()),
+            Needs::Message(rule) => {
+                (!self.world.has_applied(*rule)).then(|| "no message matched the step's filter".to_owned())
+            }
             Needs::Links(watch, _) => network
                 .links
                 .is_silent(*watch)

@@ -1,6 +1,6 @@
 //! The steps that kill, stop, pause and add instances of the user's service.
 
-use super::requests::Filter;
+use super::requests::{Filter, of_clients};
 use super::{Step, Verb, verb};
 use crate::base::part_name::PartName;
 use crate::scenarios::check::worlds::Cluster;
@@ -12,8 +12,6 @@ use crate::scenarios::text::strict::objects;
 use crate::scenarios::words::Span;
 use crate::simulation::instances::{InstanceFault, InstanceId, MOST_INSTANCES, RESTART_DELAY};
 use crate::simulation::request_faults::Action;
-use kafka::messages::ApiKey;
-use kafka::messages::error_response::REFUSABLE;
 use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -107,11 +105,7 @@ impl InstanceStep {
                 Problem::new("this step needs instances of a service, and there is none").help(help),
             ));
         }
-        self.filter().check(
-            &[REFUSABLE, &[ApiKey::ShareFetch, ApiKey::ShareAcknowledge]].concat(),
-            names,
-            path,
-        )?;
+        self.filter().check(&of_clients(), names, path)?;
         self.check_service(kind, names, path)?;
         check_span(self.span, path)?;
         match (kind, self.instance, self.span) {

@@ -19,6 +19,7 @@ pub mod expectation;
 pub(in crate::scenarios) mod groups;
 mod initial;
 mod instances;
+mod leaders;
 pub(in crate::scenarios) mod links;
 mod log_dirs;
 pub(in crate::scenarios) mod machines;
@@ -30,6 +31,7 @@ pub(in crate::scenarios) mod picture;
 mod prepared_transactions;
 mod processes;
 pub(in crate::scenarios) mod quorum;
+mod real_clients;
 mod records;
 mod requests;
 mod restarts;
@@ -399,6 +401,9 @@ verbs! {
     ElectUnclean(Many<Partition>) = "elect_unclean", Operator;
     /// Reassigns partitions. Takes a map from partition to broker ids, preferred leader first.
     Reassign(Table<Vec<i32>>) = "reassign", Operator;
+    /// Moves the leadership of each partition of a topic to its next in-sync replica, by a reassignment and a preferred
+    /// leader election. Takes the topic. With an internal topic, this moves the coordinators.
+    MoveLeaders(String) = "move_leaders", Operator;
     /// Cancels ongoing reassignments. Takes one or more partitions. Requires 2.4 or later.
     CancelReassignment(Many<Partition>) = "cancel_reassignment", Operator;
     /// Lists the ongoing reassignments and checks the result. Takes the expected list of partitions. Requires 2.4 or
@@ -545,8 +550,15 @@ verbs! {
     /// `initTransactions`, as Flink does after a failover. Takes the producer name.
     CommitPrepared(String) = "commit_prepared", Application;
     /// Answers the requests of clients that match `api`, `from` and `topic` with an `error`. With `executed`, the
-    /// broker executes them first. The step ends after `count` requests, or at a `release` step.
+    /// broker executes them first. The step ends after `count` requests, after the time `for`, or at a `release` step.
+    /// For Metadata, each topic of the response gets the error.
     Respond(Respond) = "respond", Fault;
+    /// Answers each batch that has one record with MESSAGE_TOO_LARGE, until the run ends. Takes a topic. The record is
+    /// the next one with an id that a real client sends to it.
+    RejectRecord(String) = "reject_record", Fault;
+    /// Closes the connections of real clients that have had no request for a time, as `connections.max.idle.ms` does.
+    /// Takes that time.
+    CloseIdle(Span) = "close_idle", Fault;
     /// Removes one member from its group, as if its session had timed out. `of` is the group, and `from` the client.
     /// With `before` or `after`, the step waits for a request of that API.
     Evict(Victim) = "evict", Fault;
@@ -570,6 +582,11 @@ verbs! {
     PauseInstance(InstanceStep) = "pause_instance", Fault;
     /// Starts a further instance of the service, which is stopped gracefully after `for`.
     AddInstance(InstanceStep) = "add_instance", Fault;
+    /// Kills a broker that `trial test` does not start again when it ends the faults, so the service must catch up
+    /// without it. Takes a broker, or a role such as `leader of orders-0`.
+    LoseBroker(Role) = "lose_broker", Fault;
+    /// Holds back the records for the fed topics for a time, and then writes them at once. Takes that time.
+    PauseFeed(Span) = "pause_feed", Fault;
     /// Allows a `user` some `operations` on a `topic`, a `group`, a `transactional_id` or the `cluster`, as
     /// `kafka-acls.sh --add` does. Requires `authorizer.class.name`.
     GrantAcl(AclStep) = "grant_acl", Operator;

@@ -1,10 +1,12 @@
-//! The steps that disturb the requests of producers and consumers: `respond`, `evict`, `fence_producer` and
-//! `time_out_transaction`.
+//! The steps that disturb the requests of producers and consumers: `respond`, `reject_record`, `evict`,
+//! `fence_producer` and `time_out_transaction`.
 
+use super::instances::check_span;
 use super::{Verb, verb};
 use crate::base::facts::Side;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name, is_external_name};
+use crate::scenarios::check::mentions;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::condition::transactional_id;
 use crate::scenarios::names::Names;
@@ -12,13 +14,14 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::text::strict::objects;
-use crate::scenarios::words::Role;
+use crate::scenarios::words::{Role, Span};
 use crate::simulation::instances::InstanceId;
 use crate::simulation::request_faults::{Action, ClientFault, Identity, Moment, RequestFault};
 use kafka::error::ErrorCode;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey;
 use kafka::messages::error_response::REFUSABLE;
+use kafka::messages::partition_errors::BY_PARTITION;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -28,7 +31,7 @@ use serde::{Deserialize, Serialize};
 pub struct Respond {
     /// The Kafka API name, such as `Produce`.
     pub api: String,
-    /// The name of the error, such as `NOT_ENOUGH_REPLICAS`. Every partition of the request gets it.
+    /// The name of the error, such as `NOT_ENOUGH_REPLICAS`.
     pub error: String,
     /// If true, the broker executes the request, and only its response is replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -39,6 +42,13 @@ pub struct Respond {
     /// A topic that the request must name. Default: any topic.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub topic: Option<String>,
+    /// The number of the one partition that gets the error. The broker handles the others of the request as usual.
+    /// Default: every partition gets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partition: Option<u16>,
+    /// How long the error lasts, from the first request that gets it. Default: until `count` or a `release` step.
+    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    pub span: Option<Span>,
     /// The number of matching requests to affect. Default: all, until a `release` step.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,7 +101,13 @@ const WITH_TOPICS: &[ApiKey] = &[
     ApiKey::OffsetFetch,
     ApiKey::AddPartitionsToTxn,
     ApiKey::TxnOffsetCommit,
+    ApiKey::OffsetsForLeaderEpoch,
 ];
+
+/// Returns the APIs whose requests can get an error, and at which a fault of an instance can be aimed.
+pub(super) fn of_clients() -> Vec<ApiKey> {
+    [REFUSABLE, &[ApiKey::Metadata]].concat()
+}
 
 fn api_among(name: &str, apis: &[ApiKey], path: &Path) -> Result<ApiKey, Found> {
     ApiKey::called(name).filter(|api| apis.contains(api)).ok_or_else(|| {
@@ -175,6 +191,7 @@ impl Filter<'_> {
             (Action::Respond { .. }, _, None) => format!("{what} to {api} requests"),
             (Action::Respond { .. }, _, Some(1)) => format!("{what} to the next {api} request"),
             (Action::Respond { .. }, _, Some(count)) => format!("{what} to the next {count} {api} requests"),
+            (Action::Reject(_), ..) => what.to_owned(),
             (_, Side::Request, _) => format!("{what} before the next {api} request"),
             (_, Side::Response, _) => format!("{what} after the next {api} request"),
         };
@@ -210,8 +227,13 @@ impl Verb<Respond> for verb::Respond {
     }
 
     fn check(respond: &Respond, names: &Names, path: &Path) -> Result<(), Found> {
-        let api = api_among(&respond.api, REFUSABLE, &path.key("api"))?;
-        respond.filter().check(REFUSABLE, names, path)?;
+        let api = api_among(&respond.api, &of_clients(), &path.key("api"))?;
+        respond.filter().check(&of_clients(), names, path)?;
+        check_span(respond.span, path)?;
+        if respond.partition.is_some() && !BY_PARTITION.contains(&api) {
+            let problem = Problem::new(format!("an error of {} is never that of one partition", api.name()));
+            return Err((path.key("partition"), problem));
+        }
         if respond.count == Some(0) {
             return Err((
                 path.key("count"),
@@ -227,6 +249,14 @@ impl Verb<Respond> for verb::Respond {
             Some(Role::Node(name)) => !is_external_name(name),
             _ => !names.has_real_clients,
         };
+        if api == ApiKey::Metadata
+            && error.known().is_none()
+            && error != ErrorCode::TOPIC_AUTHORIZATION_FAILED
+        {
+            let problem =
+                Problem::new(format!("no topic of a Metadata response has {}", error.newest_name()));
+            return Err((path.key("error"), problem));
+        }
         if is_for_built_in && error.known().is_none() && !matches!(api, ApiKey::Produce | ApiKey::Fetch) {
             let (error, api) = (error.newest_name(), api.name());
             let problem = Problem::new(format!("built-in clients do not model {error} in {api} responses"));
@@ -242,13 +272,38 @@ impl Verb<Respond> for verb::Respond {
     fn act(respond: &Respond, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let error = error_named(&respond.error).expect("error names were validated");
         let executed = if respond.executed { ", after the execution," } else { "" };
-        let what = format!("respond with {}{executed}", error.name(run.era));
-        let action = Action::Respond { error, is_executed: respond.executed };
+        let mut what = format!("respond with {}", error.name(run.era));
+        what.extend(respond.partition.map(|number| format!(" in partition {number}")));
+        what.extend(respond.span.map(|span| format!(" for {span}")));
+        what += executed;
+        let action = Action::Respond {
+            error,
+            is_executed: respond.executed,
+            partition: respond.partition.map(i32::from),
+            span: respond.span.map(|span| span.0),
+        };
         respond.filter().wait((&what, action), respond.count, run, at)
     }
 
     fn needs(respond: &Respond, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
         respond.filter().needs(run)
+    }
+}
+
+impl Verb<String> for verb::RejectRecord {
+    fn check(topic: &String, names: &Names, path: &Path) -> Result<(), Found> {
+        mentions::real_clients(names, path)?;
+        mentions::topic(names, topic, path)
+    }
+
+    fn act(topic: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let api = ApiKey::Produce.name().to_owned();
+        let filter = Filter { before: Some(&api), topic: Some(topic), ..Filter::default() };
+        filter.wait(("always reject the next record", Action::Reject(None)), None, run, at)
+    }
+
+    fn needs(_: &String, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
+        run.message_rules.last().map(|(_, rule)| Needs::Message(*rule))
     }
 }
 

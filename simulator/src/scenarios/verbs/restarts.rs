@@ -173,6 +173,21 @@ impl Verb<RestartWith> for verb::RestartWith {
 }
 
 impl RollingRestart {
+    /// Returns the step with all its defaults.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn of(of: Role) -> RollingRestart {
+        RollingRestart {
+            of,
+            down_for: None,
+            wait: None,
+            within: None,
+            release: None,
+            settings: Table::default(),
+        }
+    }
+
     fn change(&self) -> Change<'_> {
         Change { release: self.release.as_deref(), settings: &self.settings, is_new: false }
     }

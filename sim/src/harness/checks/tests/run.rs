@@ -106,6 +106,7 @@ impl Run {
             service: None,
             incidents: Vec::new(),
             faults: Vec::new(),
+            coverage: Default::default(),
             missed_faults: 0,
             applied_faults: 1,
             recording: None,

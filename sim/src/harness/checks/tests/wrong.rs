@@ -140,7 +140,8 @@ fn a_service_that_transforms_wrongly_fails() {
 
 #[test]
 fn a_service_that_stops_working_fails() {
-    let stuck = || Ending::Stuck { partition: "orders-0".to_owned(), offset: 2, waited_ms: 720_000 };
+    let stuck =
+        || Ending::Stuck { partition: "orders-0".to_owned(), offset: 2, waited_ms: 720_000, storm: None };
     let out_of_time = || Ending::OutOfTime { is_progressing: false, waited_ms: None };
     let crashed = || Run::of(AT_LEAST_ONCE).commits(0).sees(1, What::Exited(Exit::Code(3)));
     assert_failures(vec![

@@ -179,6 +179,10 @@ impl Checks {
         self.external.application.record_id = Some(record_id);
     }
 
+    pub(crate) fn record_id(&self) -> Option<&RecordId> {
+        self.external.application.record_id.as_ref()
+    }
+
     /// Sets the findings that fail the verdict in addition to losses.
     ///
     /// Internal: not covered by the compatibility promise.

@@ -81,11 +81,17 @@ fn leads(broker: &Broker, partition: TopicPartition, nodes: &Nodes) -> bool {
 }
 
 impl Coordinators {
-    /// Records the groups and transactions that the coordinators of `node` have changed.
-    pub(super) fn record(&mut self, event: EventId, node: NodeId, nodes: &Nodes) {
+    /// Records the groups and transactions that the coordinators of `node` have changed. Returns those groups.
+    pub(super) fn record<'a>(
+        &mut self,
+        event: EventId,
+        node: NodeId,
+        nodes: &'a Nodes,
+    ) -> Vec<GroupView<'a>> {
+        let mut changed = Vec::new();
         let (slot, broker) = (nodes.slot(node), nodes.broker(node));
         if !matches!(*slot.process, Process::Broker(_)) {
-            return;
+            return changed;
         }
         let groups = broker.map(|broker| broker.groups());
         let transactions = broker.and_then(|broker| Some(broker.transactions()?.revisions()));
@@ -107,6 +113,7 @@ impl Coordinators {
         for name in names {
             let own = broker.filter(|broker| coordinates(broker, &name, nodes));
             let state = own.and_then(|broker| GroupView::of(broker.groups(), &name)).map(|group| {
+                changed.push(group);
                 self.record_offsets(event, group.stored);
                 let has_joined = |id: &Arc<str>| match group.consumer {
                     Some(known) => known.members[id].assignment.is_reconciled_to(known.epoch),
@@ -133,6 +140,7 @@ impl Coordinators {
             });
             update(&mut self.transactions, (event, node), id, state);
         }
+        changed
     }
 
     fn record_offsets(&mut self, event: EventId, group: &Group) {

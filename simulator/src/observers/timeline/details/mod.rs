@@ -8,6 +8,7 @@ mod batches;
 mod consumers;
 mod coordinators;
 mod quorum;
+mod real_members;
 mod shares;
 mod storage;
 mod timers;
@@ -17,12 +18,14 @@ pub use storage::Storage;
 
 use super::Series;
 use crate::base::facts::EventId;
+use crate::base::groups::MemberView;
 use crate::base::nodes::Nodes;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{ByActivity, PendingRequest, Usage};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Timestamp;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The state of the machines and of the network, which the processes do not hold.
 pub trait Machines {
@@ -35,6 +38,8 @@ pub trait Machines {
     /// Returns the first `most` requests that a broker's handler threads work on or that wait for them.
     fn pending_requests(&self, node: NodeId, most: usize) -> Vec<PendingRequest>;
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool;
+    /// Returns the node that stands for a real client in a group, unless its process is known to have ended.
+    fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId>;
 }
 
 /// The threads and queues of a broker.
@@ -58,6 +63,7 @@ pub struct Details {
     pub timers: Series<Vec<timers::Timer>>,
     pub consumers: consumers::Consumers,
     pub coordinators: coordinators::Coordinators,
+    pub real_members: real_members::RealMembers,
     pub shares: shares::Shares,
     pub quorum: BTreeMap<NodeId, quorum::Member>,
     pub storage: BTreeMap<(TopicPartition, NodeId), Storage>,
@@ -75,7 +81,10 @@ impl Details {
         machines: &dyn Machines,
     ) -> bool {
         self.consumers.record(event, node, nodes, machines.spins(node));
-        self.coordinators.record(event, node, nodes);
+        for group in self.coordinators.record(event, node, nodes) {
+            self.real_members.record_group(event, group, machines, &mut self.consumers.member_ids);
+        }
+        self.real_members.record_process(event, node, nodes);
         self.shares.record(event, node, nodes);
         quorum::raft_of(nodes, node)
             .is_some_and(|(raft, applied)| self.quorum.entry(node).or_default().record(event, raft, applied))

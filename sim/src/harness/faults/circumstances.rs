@@ -1,0 +1,210 @@
+//! What decides which random faults are possible: the requests of the real clients so far, and the cluster's settings.
+
+use super::candidate::Recovery;
+use super::servers::ServerUsage;
+use crate::harness::cluster::{Cluster, Replication, Requested};
+use kafka::ids::{Topic, TopicPartition};
+use kafka::messages::ApiKey;
+use kafka::messages::ApiKey::{
+    ApiVersions, ConsumerGroupHeartbeat, FindCoordinator, Heartbeat, InitProducerId, JoinGroup, LeaveGroup,
+    ListOffsets, Metadata, OffsetCommit, OffsetFetch, OffsetsForLeaderEpoch, SyncGroup, TxnOffsetCommit,
+};
+use kafka::messages::produce::Acks;
+use kafka::time::{Micros, Time};
+use simulator::base::part_name::PartName;
+use simulator::simulation::client_timeouts::ClientTimeouts;
+use simulator::simulation::instances::InstanceId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// What the real clients have done so far.
+#[derive(Default)]
+pub(crate) struct Usage {
+    /// The lowest version of each API that was used.
+    pub(super) apis: BTreeMap<ApiKey, i16>,
+    /// The topics of Produce requests, each with those that have been in the same request.
+    pub(super) written: BTreeMap<Topic, BTreeSet<Topic>>,
+    pub(super) fetched: BTreeSet<Topic>,
+    /// Whether a Produce request had `acks=0` or `acks=1`.
+    pub(super) has_weak_acks: bool,
+    pub(super) has_fetch_session: bool,
+    pub(super) has_leader_epoch: bool,
+    /// The topics whose earliest offsets were asked for, and those of which any other offset was.
+    pub(super) asked_for_earliest: BTreeSet<Topic>,
+    asked_for_other: BTreeSet<Topic>,
+    committed: BTreeSet<Topic>,
+    groups: BTreeSet<Arc<str>>,
+    transactional_ids: BTreeSet<Arc<str>>,
+    pub servers: ServerUsage,
+}
+
+impl Usage {
+    pub fn add(&mut self, request: Requested) {
+        let lowest = self.apis.entry(request.api).or_insert(request.version);
+        *lowest = request.version.min(*lowest);
+        for topic in &request.written {
+            self.written.entry(*topic).or_default().extend(&request.written);
+        }
+        self.fetched.extend(request.fetched);
+        self.has_weak_acks |= request.acks.is_some_and(|acks| acks != Acks::All);
+        self.has_fetch_session |= request.has_fetch_session;
+        self.has_leader_epoch |= request.has_leader_epoch;
+        self.asked_for_earliest.extend(request.asks_for_earliest);
+        self.asked_for_other.extend(request.asks_for_other);
+        self.committed.extend(request.committed);
+        self.groups.extend(request.group);
+        self.transactional_ids.extend(request.transactional_id);
+    }
+
+    pub(super) fn has(&self, api: ApiKey) -> bool {
+        self.apis.contains_key(&api)
+    }
+
+    pub(super) fn has_members(&self) -> bool {
+        self.has(JoinGroup) || self.has(ConsumerGroupHeartbeat)
+    }
+
+    /// Returns the API that the clients use in place of `api`: that of the consumer protocol or of share groups.
+    pub(super) fn counterpart(&self, api: ApiKey) -> ApiKey {
+        let others: &[ApiKey] = match api {
+            Heartbeat => &[ConsumerGroupHeartbeat, ApiKey::ShareGroupHeartbeat],
+            ApiKey::Fetch => &[ApiKey::ShareFetch],
+            _ => &[],
+        };
+        others.iter().copied().find(|other| self.has(*other)).unwrap_or(api)
+    }
+
+    /// Returns whether a fault that waits for `api` is likely to find a request.
+    pub(super) fn expects(&self, api: ApiKey) -> bool {
+        match api {
+            // By default, a consumer first commits after 5 s.
+            OffsetCommit if self.has_members() && !self.has(TxnOffsetCommit) => true,
+            // A consumer that knows the leaders' epochs sends this when one changes.
+            OffsetsForLeaderEpoch if self.has_leader_epoch => true,
+            _ => self.has(api),
+        }
+    }
+
+    /// Returns whether the consumers of a topic are members that would read a new partition from its start. An
+    /// application that creates topics may depend on the number of partitions, as Kafka Streams does.
+    pub(super) fn would_read_new_partition(&self, topic: Topic) -> bool {
+        self.has_members()
+            && self.committed.contains(&topic)
+            && self.asked_for_earliest.contains(&topic)
+            && !self.asked_for_other.contains(&topic)
+            && !self.has(ApiKey::CreateTopics)
+    }
+}
+
+/// Returns the recoveries in which clients send the requests of an API. It has none if they send it all the time.
+pub(super) fn recoveries_with(api: ApiKey) -> &'static [Recovery] {
+    match api {
+        ApiVersions | InitProducerId | JoinGroup | SyncGroup | LeaveGroup | OffsetFetch | ListOffsets => {
+            &[Recovery::Start]
+        }
+        Metadata => &[Recovery::Start, Recovery::Leaders],
+        FindCoordinator => &[Recovery::Start, Recovery::Coordinator],
+        OffsetsForLeaderEpoch => &[Recovery::Leaders],
+        _ => &[],
+    }
+}
+
+pub(super) struct Circumstances<'a> {
+    pub usage: &'a Usage,
+    pub timeouts: ClientTimeouts,
+    /// The replication of each topic that the clients write to or fetch from, and of the coordinators' topics.
+    pub topics: BTreeMap<Topic, Replication>,
+    pub has_authorizer: bool,
+    /// Whether a coordinator lets a member join with epoch 0 that it still knows.
+    pub accepts_known_joiner: bool,
+    /// Whether every partition would still accept writes without any one of the brokers.
+    pub can_lose_broker: bool,
+    /// The instances that faults may hit.
+    pub instances: &'a [InstanceId],
+    /// The services that can have a further instance.
+    pub addable: Vec<Option<PartName>>,
+    pub now: Time,
+}
+
+impl<'a> Circumstances<'a> {
+    /// The services in `single` cannot run twice, because they would need the same port of the machine.
+    pub fn of(
+        usage: &'a Usage,
+        cluster: &dyn Cluster,
+        instances: &'a [InstanceId],
+        single: &[PartName],
+    ) -> Circumstances<'a> {
+        let mut addable: Vec<Option<PartName>> = instances.iter().map(|instance| instance.service).collect();
+        addable.dedup();
+        // A further copy of a service outside any group would repeat all its work.
+        let is_member = |service: PartName| {
+            let mut work = cluster.observations().conduct.work.iter();
+            work.any(|(id, work)| id.service == Some(service) && work.is_member)
+        };
+        addable
+            .retain(|service| service.is_none_or(|service| is_member(service) && !single.contains(&service)));
+        let internal = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(Topic::new);
+        let used = usage.written.keys().chain(&usage.fetched).chain(&internal);
+        Circumstances {
+            usage,
+            timeouts: cluster.activity().timeouts,
+            topics: used.filter_map(|topic| Some((*topic, cluster.replication(*topic)?))).collect(),
+            has_authorizer: cluster.has_authorizer(),
+            accepts_known_joiner: cluster.accepts_known_joiner(),
+            can_lose_broker: cluster.can_lose_broker(),
+            instances,
+            addable,
+            now: cluster.now(),
+        }
+    }
+
+    /// Returns whether a member may be evicted before its session has timed out.
+    pub fn may_end_session(&self) -> bool {
+        !self.timeouts.relies_on_sessions()
+    }
+
+    /// Returns whether a transaction may be aborted before it has timed out. Only a restarted service can resume one.
+    pub fn may_end_transaction(&self) -> bool {
+        let timeouts = &self.timeouts;
+        if self.instances.is_empty() {
+            !timeouts.has_raised_transaction_timeout()
+        } else {
+            !timeouts.relies_on_transactions()
+        }
+    }
+
+    /// Returns whether the sessions and transactions of a paused instance may time out at once.
+    pub fn may_expire(&self) -> bool {
+        self.may_end_session() && (self.timeouts.transaction == Micros::ZERO || self.may_end_transaction())
+    }
+
+    /// Returns the existing topics that the clients write to.
+    pub fn written(&self) -> Vec<Topic> {
+        self.usage.written.keys().copied().filter(|topic| self.topics.contains_key(topic)).collect()
+    }
+
+    /// Returns the existing topics that the clients fetch from.
+    pub fn fetched(&self) -> Vec<Topic> {
+        self.usage.fetched.iter().copied().filter(|topic| self.topics.contains_key(topic)).collect()
+    }
+
+    /// Returns the partitions whose leaders coordinate the clients' groups.
+    pub fn group_partitions(&self) -> Vec<TopicPartition> {
+        self.partitions_of(&self.usage.groups, OFFSETS_TOPIC)
+    }
+
+    /// Returns the partitions whose leaders coordinate the clients' transactions.
+    pub fn transaction_partitions(&self) -> Vec<TopicPartition> {
+        self.partitions_of(&self.usage.transactional_ids, TRANSACTIONS_TOPIC)
+    }
+
+    fn partitions_of(&self, keys: &BTreeSet<Arc<str>>, topic: &str) -> Vec<TopicPartition> {
+        let topic = Topic::new(topic);
+        let Some(replication) = self.topics.get(&topic) else { return Vec::new() };
+        let partition_for = |key: &Arc<str>| kafka::coordinator::partition_for(key, replication.partitions);
+        keys.iter().map(|key| TopicPartition { topic, partition: partition_for(key) }).collect()
+    }
+}

@@ -1,0 +1,113 @@
+//! The random faults that lose or delay the requests of one API, or their responses.
+
+use super::candidate::{Candidate, Recovery, Use};
+use super::circumstances::{Circumstances, recoveries_with};
+use super::errors::add_for;
+use super::steps::{CLIENTS, requests, seconds, wait};
+use super::theme::Theme;
+use crate::harness::history::coverage::{Cell, Length, Point, Target};
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+use simulator::scenarios::step::{Delay, Messages, Step};
+use simulator::scenarios::words::Span;
+use simulator::search::explore::draw::Draw;
+
+/// The seconds of a delay. They are above the usual timeouts of `poll`, and below those of requests.
+const DELAYS: [u64; 3] = [2, 3, 6];
+
+/// A delay above the default `request.timeout.ms`, so that the request arrives after its own retry.
+const BEYOND_TIMEOUT: Micros = Micros(35_000_000);
+
+/// Returns the APIs whose requests the clients have sent, or will send in a recovery.
+fn apis(circumstances: &Circumstances<'_>) -> Vec<ApiKey> {
+    let is_regular = |api: &ApiKey| kafka::messages::error_response::REFUSABLE.contains(api);
+    let mut apis: Vec<ApiKey> =
+        ApiKey::ALL.iter().copied().filter(|api| circumstances.usage.expects(*api)).collect();
+    apis.retain(|api| is_regular(api) || !recoveries_with(*api).is_empty());
+    apis
+}
+
+pub(super) fn candidates(draw: Draw, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for api in apis(circumstances) {
+        let messages = |response, count| Messages { response, count: Some(count), ..requests(api, CLIENTS) };
+        let mut add = |point, weight, step: Step| {
+            let cell = Cell::at(step.verb(), point, Target::Api(api));
+            let steps = vec![step, wait(seconds(1))];
+            add_for(api, Candidate { cell, theme: Theme::Errors, weight, usage: Use::Mild, steps }, &mut all);
+        };
+        let by = Span(seconds(draw.of(10, &DELAYS)));
+        // A slow response is the most common trouble of a start, and every instance of a group should get one.
+        let weight = match api {
+            ApiKey::OffsetFetch => 8,
+            _ if recoveries_with(api).is_empty() => 1,
+            _ => 3,
+        };
+        add(
+            Point::WithoutResponse,
+            weight,
+            Step::Delay(Delay::of(messages(true, draw.between(11, 2, 4) as u32), by)),
+        );
+        // Without the response to JoinGroup, a new member joins twice, and its group waits for a whole session.
+        let weight = match api {
+            ApiKey::Produce => 5,
+            ApiKey::JoinGroup => 1,
+            _ => 2,
+        };
+        add(Point::WithoutResponse, weight, Step::Drop(messages(true, 1)));
+        // Only a request that changes something differs from its response in what its loss or delay does.
+        if matches!(api, ApiKey::Produce | ApiKey::OffsetCommit | ApiKey::EndTxn | ApiKey::ShareAcknowledge) {
+            add(Point::Before, 1, Step::Delay(Delay::of(messages(false, 1), by)));
+            add(Point::Before, 1, Step::Drop(messages(false, 1)));
+            let late = Step::Delay(Delay::of(messages(false, 1), Span(BEYOND_TIMEOUT)));
+            all.push(Candidate {
+                cell: Cell {
+                    length: Length::BeyondTimeouts,
+                    ..Cell::at(late.verb(), Point::Before, Target::Api(api))
+                },
+                theme: Theme::Errors,
+                weight: 3,
+                usage: Use::Last,
+                steps: vec![late, wait(BEYOND_TIMEOUT + seconds(5))],
+            });
+        }
+    }
+    all
+}
+
+/// Returns the faults that hold a request of a recovery, and meanwhile make the clients recover again. `cause` returns
+/// a step that starts a recovery at once, if there is one. `name` is a name for the held requests.
+pub(super) fn overtaken_recoveries(
+    name: &str,
+    cause: &dyn Fn(Recovery) -> Option<Step>,
+    circumstances: &Circumstances<'_>,
+) -> Vec<Candidate> {
+    use Recovery::{Coordinator, Leaders, Start};
+    let cases = [
+        (ApiKey::OffsetsForLeaderEpoch, [Leaders, Leaders], 9),
+        (ApiKey::Metadata, [Leaders, Leaders], 2),
+        (ApiKey::FindCoordinator, [Coordinator, Coordinator], 2),
+        (ApiKey::OffsetFetch, [Start, Start], 5),
+        (ApiKey::OffsetFetch, [Start, Coordinator], 4),
+        (ApiKey::SyncGroup, [Start, Start], 3),
+        (ApiKey::SyncGroup, [Start, Coordinator], 2),
+    ];
+    let mut all = Vec::new();
+    for (api, recoveries, weight) in cases {
+        let [Some(first), Some(second)] = recoveries.map(cause) else { continue };
+        if !circumstances.usage.expects(api) {
+            continue;
+        }
+        // The members of a group learn of a rebalance only with their next heartbeat.
+        let span = seconds(if recoveries[0] == Start { 4 } else { 2 });
+        let hold = Step::Hold(Messages { name: Some(name.to_owned()), ..requests(api, CLIENTS) });
+        all.push(Candidate {
+            cell: Cell::at(second.verb(), Point::Before, Target::Api(api)),
+            theme: recoveries[0].theme(),
+            weight,
+            usage: Use::Alone,
+            steps: vec![hold, first, wait(span), second, wait(seconds(1)), Step::Release(name.to_owned())],
+        });
+    }
+    all
+}

@@ -1,0 +1,285 @@
+//! Tests of the generator, with made-up circumstances.
+
+use super::candidate::{Candidate, Use};
+use super::chaos::{Chaos, KINDS, Optional};
+use super::circumstances::{Circumstances, OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Usage};
+use super::generator::{Generator, Turn};
+use super::profile::Profile;
+use super::steps::{allowing_no_effect, seconds};
+use crate::harness::cluster::{Replication, Requested, Steps};
+use crate::harness::history::coverage::Cell;
+use crate::harness::plan::Setup;
+use crate::host::Clock;
+use kafka::ids::Topic;
+use kafka::messages::ApiKey::{self, *};
+use kafka::time::Time;
+use simulator::scenarios::eras;
+use simulator::scenarios::parse::parse;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::simulation::client_timeouts::ClientTimeouts;
+use simulator::simulation::instances::InstanceId;
+use std::collections::{BTreeMap, BTreeSet};
+
+const INSTANCES: &[InstanceId] = &[InstanceId::of_command(1), InstanceId::of_command(2)];
+
+const COPY: &[ApiKey] = &[
+    ApiVersions,
+    Metadata,
+    FindCoordinator,
+    JoinGroup,
+    SyncGroup,
+    Heartbeat,
+    OffsetFetch,
+    ListOffsets,
+    Fetch,
+    Produce,
+];
+
+const TRANSACTIONS: &[ApiKey] =
+    &[InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn];
+
+fn setup(seed: u64, steps: &str) -> Setup {
+    let text = format!(
+        r#"{{"format": 2, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
+            "feed": "orders", "for": "2m", "instances": 2, "expect": "orders:invoices:at-least-once"}}}}{steps}]}}"#
+    );
+    Setup {
+        scenario: parse(Source::of("test", &text)).unwrap(),
+        era: eras::read("4.0.0").unwrap(),
+        set: Vec::new(),
+        seed,
+        start_millis: 0,
+        addresses: BTreeMap::new(),
+        record_id: None,
+        resets: 0,
+        fail_on: BTreeSet::new(),
+        users: BTreeSet::new(),
+        has_tls: false,
+    }
+}
+
+fn generator(seed: u64, with: &[Optional], without: &[&'static str]) -> Generator {
+    let chaos = Chaos {
+        profile: Profile::Services,
+        with: with.iter().copied().collect(),
+        without: without.iter().copied().collect(),
+    };
+    let setup = setup(seed, "");
+    Generator::new(&chaos, &setup, &setup.validate().unwrap(), Clock::Virtual).unwrap().unwrap()
+}
+
+/// Returns the usage of clients that read `orders` from its start, and write `invoices`.
+fn usage(apis: &[ApiKey], version: i16) -> Usage {
+    let mut usage = Usage::default();
+    for api in apis {
+        let topics = |own: ApiKey, name: &str| Vec::from_iter((*api == own).then(|| Topic::new(name)));
+        usage.add(Requested {
+            written: topics(Produce, "invoices"),
+            fetched: topics(Fetch, "orders"),
+            asks_for_earliest: topics(ListOffsets, "orders"),
+            committed: topics(JoinGroup, "orders"),
+            has_fetch_session: *api == Fetch,
+            has_leader_epoch: *api == Fetch,
+            group: (*api == JoinGroup).then(|| "billing".into()),
+            transactional_id: (*api == EndTxn).then(|| "billing-1".into()),
+            ..Requested::bare(*api, version)
+        });
+    }
+    usage
+}
+
+/// Returns the circumstances of two members in a cluster that allows every fault.
+fn circumstances(usage: &Usage) -> Circumstances<'_> {
+    let replication = Replication { partitions: 3, replicas: vec![0, 1, 2], min_insync_replicas: 2 };
+    let topics = ["orders", "invoices", OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
+    Circumstances {
+        usage,
+        timeouts: ClientTimeouts { has_member: true, transaction: seconds(60), ..ClientTimeouts::default() },
+        topics: topics.map(|topic| (Topic::new(topic), replication.clone())).into(),
+        has_authorizer: true,
+        accepts_known_joiner: true,
+        can_lose_broker: true,
+        instances: INSTANCES,
+        addable: vec![None],
+        now: Time::ZERO,
+    }
+}
+
+fn candidates(circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+    generator(0, &[], &[]).candidates(0, circumstances)
+}
+
+fn cells(all: &[Candidate]) -> BTreeSet<String> {
+    all.iter().map(|one| one.cell.to_string()).collect()
+}
+
+fn kinds(all: &[Candidate]) -> BTreeSet<&'static str> {
+    all.iter().map(|one| one.cell.kind).collect()
+}
+
+/// Returns the faults of a seed that has `episodes` of them, and then the one that outlasts its feed.
+fn faults_of(seed: u64, episodes: u32, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+    let generator = generator(seed, &[], &[]);
+    let mut faults: Vec<Candidate> = Vec::new();
+    for number in 0..=episodes {
+        let tried: BTreeSet<Cell> = faults.iter().map(|fault| fault.cell).collect();
+        let time_left = seconds(if number == episodes { 1 } else { 60 });
+        let turn = Turn { number, tried: &tried, time_left, spares_processes: false };
+        faults.extend(generator.episode(&generator.candidates(number, circumstances), &turn).unwrap());
+    }
+    faults
+}
+
+/// A run executes the generated steps, and a saved failure has their text.
+#[test]
+fn every_fault_is_valid_and_is_read_from_its_text_as_it_was_generated() {
+    let apis: Vec<ApiKey> =
+        ApiKey::ALL.iter().copied().filter(|api| !api.name().starts_with("Share")).collect();
+    let usage = usage(&apis, 13);
+    let generator = generator(0, &Optional::ALL, &[]);
+    let faults = (0..4).flat_map(|number| generator.candidates(number, &circumstances(&usage)));
+    for steps in faults.map(|fault| allowing_no_effect(fault.steps)) {
+        let text = Steps::Built(steps.clone()).text().into_owned();
+        let setup = setup(0, &format!(", {}", &text[1..text.len() - 1]));
+        assert_eq!(setup.scenario.scenario.steps[1..], steps);
+        assert!(setup.validate().is_ok(), "{text}: {}", setup.validate().err().unwrap());
+    }
+}
+
+#[test]
+fn every_fault_has_a_kind_that_leaves_it_out() {
+    let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
+    for kind in kinds(&candidates(&circumstances(&usage))) {
+        assert!(KINDS.contains(&kind), "{kind}");
+        let left = generator(0, &[], &[kind]).candidates(0, &circumstances(&usage));
+        assert!(left.iter().flat_map(|one| &one.steps).all(|step| step.verb() != kind));
+    }
+}
+
+#[test]
+fn a_fault_is_aimed_only_at_what_the_clients_do() {
+    let of = |apis: &[ApiKey]| cells(&candidates(&circumstances(&usage(apis, 13))));
+    assert!(of(&[]).iter().all(|cell| !cell.contains("before") && !cell.contains("after")));
+    assert!(of(&[Produce]).iter().all(|cell| !cell.contains("Fetch") && !cell.contains("Commit")));
+    assert!(of(COPY).contains("kill_instance after OffsetCommit"));
+    assert!(of(COPY).iter().all(|cell| !cell.contains("Txn")));
+}
+
+#[test]
+fn no_timeout_is_shortened_on_which_the_service_relies() {
+    let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
+    let usual = circumstances(&usage).timeouts;
+    let cases = [
+        (
+            ClientTimeouts { transaction: seconds(900), ..usual },
+            &["fence_producer", "time_out_transaction"][..],
+        ),
+        (
+            ClientTimeouts { has_member: false, ..usual },
+            &["add_instance", "evict", "fence_producer", "time_out_transaction"],
+        ),
+        (ClientTimeouts { has_static_member: true, ..usual }, &["evict"]),
+        (ClientTimeouts { session: seconds(300), ..usual }, &["evict"]),
+    ];
+    let expires = |one: &Candidate| matches!(&one.steps[0], Step::PauseInstance(pause) if pause.expire);
+    let all = candidates(&circumstances(&usage));
+    assert!(all.iter().any(expires));
+    for (timeouts, left_out) in cases {
+        let some = candidates(&Circumstances { timeouts, ..circumstances(&usage) });
+        assert_eq!(Vec::from_iter(&kinds(&all) - &kinds(&some)), left_out, "{timeouts:?}");
+        assert!(!some.iter().any(expires), "{timeouts:?}");
+    }
+}
+
+#[test]
+fn an_error_is_injected_only_where_the_cluster_can_give_it() {
+    let errors = |circumstances: &Circumstances<'_>| -> BTreeSet<&str> {
+        candidates(circumstances).iter().filter_map(|one| one.cell.error).collect()
+    };
+    let apis = [COPY, TRANSACTIONS].concat();
+    let old = usage(&apis, 1);
+    let mut plain = Circumstances { has_authorizer: false, ..circumstances(&old) };
+    plain.topics.insert(
+        Topic::new("invoices"),
+        Replication { partitions: 1, replicas: vec![0], min_insync_replicas: 1 },
+    );
+    let impossible = [
+        "GROUP_AUTHORIZATION_FAILED",
+        "NOT_ENOUGH_REPLICAS",
+        "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+        "REQUEST_TIMED_OUT",
+        "TOPIC_AUTHORIZATION_FAILED",
+        "UNKNOWN_TOPIC_ID",
+        "UNSTABLE_OFFSET_COMMIT",
+    ];
+    assert_eq!(Vec::from_iter(&errors(&circumstances(&usage(&apis, 13))) - &errors(&plain)), impossible);
+}
+
+#[test]
+fn a_fault_that_a_correct_service_may_not_survive_needs_its_option() {
+    let mut usage = usage(COPY, 13);
+    assert!(kinds(&candidates(&circumstances(&usage))).contains("add_partitions"));
+    usage.add(Requested { asks_for_other: vec![Topic::new("orders")], ..Requested::bare(ListOffsets, 13) });
+    let usual = cells(&candidates(&circumstances(&usage)));
+    let added = |kind| {
+        Vec::from_iter(&cells(&generator(0, &[kind], &[]).candidates(0, &circumstances(&usage))) - &usual)
+    };
+    assert_eq!(added(Optional::AddPartitions), ["add_partitions"]);
+    assert_eq!(added(Optional::RejectRecord), ["reject_record"]);
+    assert_eq!(added(Optional::OffsetOutOfRange), ["respond OFFSET_OUT_OF_RANGE before Fetch"]);
+    assert!(
+        added(Optional::FatalErrors)
+            .contains(&"respond GROUP_AUTHORIZATION_FAILED before JoinGroup".to_owned())
+    );
+}
+
+#[test]
+fn only_some_seeds_restart_instances_before_their_last_fault() {
+    let usage = usage(COPY, 13);
+    let restarts = |seed: &u64| {
+        let faults = faults_of(*seed, 12, &circumstances(&usage));
+        faults[..faults.len() - 2].iter().flat_map(|one| &one.steps).any(Step::is_of_service)
+    };
+    assert_eq!(Vec::from_iter([0, 1, 2, 4, 5, 6, 8].into_iter().filter(restarts)), [0, 2, 5, 6]);
+}
+
+#[test]
+fn the_seeds_are_spread_over_the_table() {
+    let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
+    let circumstances = circumstances(&usage);
+    let possible = cells(&candidates(&circumstances));
+    let tried =
+        |seeds: u64| cells(&Vec::from_iter((0..seeds).flat_map(|seed| faults_of(seed, 10, &circumstances))));
+    assert!(tried(10).len() * 10 >= possible.len() * 7, "{} of {}", tried(10).len(), possible.len());
+    assert_eq!(Vec::from_iter(&possible - &tried(60)), [""; 0]);
+}
+
+#[test]
+fn a_fault_of_a_recovery_is_followed_by_its_cause() {
+    let usage = usage(COPY, 13);
+    for seed in [2, 3] {
+        let faults = faults_of(seed, 12, &circumstances(&usage));
+        let mut count = 0;
+        for (index, fault) in faults.iter().enumerate() {
+            let Use::Disturbs(recovery) = fault.usage else { continue };
+            let cause = faults[index..].iter().find(|later| later.usage != fault.usage).unwrap();
+            assert_eq!(cause.usage, Use::Causes(recovery));
+            count += 1;
+        }
+        assert!(count > 0);
+    }
+}
+
+#[test]
+fn a_service_without_progress_keeps_its_processes() {
+    let usage = usage(COPY, 13);
+    let generator = generator(0, &[], &[]);
+    for number in 0..50 {
+        let turn = Turn { number, tried: &BTreeSet::new(), time_left: seconds(60), spares_processes: true };
+        let episode =
+            generator.episode(&generator.candidates(number, &circumstances(&usage)), &turn).unwrap();
+        let mut steps = episode.iter().flat_map(|fault| &fault.steps);
+        assert!(steps.all(|step| !step.is_of_service() && !["respond", "evict"].contains(&step.verb())));
+    }
+}

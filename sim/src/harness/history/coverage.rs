@@ -1,0 +1,147 @@
+//! The table of a search: which kinds of faults are possible at which moments, and which of those have taken effect.
+
+use kafka::messages::ApiKey;
+use serde::{Serialize, Serializer};
+use simulator::base::part_name::PartName;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+/// The requests at which a fault is aimed.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Target {
+    Api(ApiKey),
+    /// The requests to a server of a system.
+    Server(PartName),
+}
+
+/// A point in the exchange of a request.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Point {
+    Before,
+    /// The request is executed, but its sender does not learn that, or learns it late.
+    WithoutResponse,
+    After,
+    /// The fault waits for no request, but hits the broker to which the requests go.
+    AtBroker,
+}
+
+/// One kind of fault at one moment.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Cell {
+    /// The verb of the step that injects the fault.
+    pub kind: &'static str,
+    /// `None` for a fault that comes at any time.
+    pub moment: Option<(Point, Target)>,
+    /// The name of an injected error, unless it is drawn from several.
+    pub error: Option<&'static str>,
+    pub length: Length,
+}
+
+/// How long a fault lasts, compared with the patience of a client.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Length {
+    Short,
+    BeyondRetries,
+    BeyondTimeouts,
+}
+
+/// The random faults of one run, or of several.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Coverage {
+    /// The cells that were possible for the requests that were seen.
+    pub possible: BTreeSet<Cell>,
+    /// The number of faults of each cell that have taken effect.
+    pub hit: BTreeMap<Cell, u64>,
+    /// The verbs of all steps that have taken effect, also as a part of another kind of fault.
+    pub verbs: BTreeSet<&'static str>,
+}
+
+impl Coverage {
+    pub fn add(&mut self, other: &Coverage) {
+        self.possible.extend(&other.possible);
+        self.verbs.extend(&other.verbs);
+        for (cell, count) in &other.hit {
+            *self.hit.entry(*cell).or_default() += count;
+        }
+    }
+
+    /// Returns the possible cells of which no fault has taken effect.
+    pub fn untried(&self) -> impl Iterator<Item = &Cell> {
+        self.possible.iter().filter(|cell| !self.hit.contains_key(cell))
+    }
+}
+
+impl Cell {
+    pub fn at_any_time(kind: &'static str) -> Cell {
+        Cell { kind, moment: None, error: None, length: Length::Short }
+    }
+
+    pub fn at(kind: &'static str, point: Point, target: Target) -> Cell {
+        Cell { moment: Some((point, target)), ..Cell::at_any_time(kind) }
+    }
+
+    pub fn target(&self) -> Option<Target> {
+        self.moment.map(|(_, target)| target)
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Target::Api(api) => f.write_str(api.name()),
+            Target::Server(server) => server.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for Point {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Point::Before => "before",
+            Point::WithoutResponse => "at the response of",
+            Point::After => "after",
+            Point::AtBroker => "at the broker for",
+        })
+    }
+}
+
+impl fmt::Display for Cell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.kind)?;
+        if let Some(error) = self.error {
+            write!(f, " {error}")?;
+        }
+        if let Some((point, target)) = self.moment {
+            write!(f, " {point} {target}")?;
+        }
+        f.write_str(match self.length {
+            Length::Short => "",
+            Length::BeyondRetries => " (beyond retries)",
+            Length::BeyondTimeouts => " (beyond timeouts)",
+        })
+    }
+}
+
+impl Serialize for Coverage {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let fields = |cell: &Cell| {
+            serde_json::json!({
+                "kind": cell.kind,
+                "moment": cell.moment.map(|(point, _)| point),
+                "of": cell.target().map(|target| target.to_string()),
+                "error": cell.error,
+                "length": cell.length,
+            })
+        };
+        let mut hit = Vec::new();
+        for (cell, count) in &self.hit {
+            let mut entry = fields(cell);
+            entry["count"] = (*count).into();
+            hit.push(entry);
+        }
+        let untried: Vec<_> = self.untried().map(fields).collect();
+        serde_json::json!({ "took_effect": hit, "not_tried": untried }).serialize(serializer)
+    }
+}
