@@ -174,7 +174,9 @@ impl<'a> Printer<'a> {
         let mut lines = coverage::summary(&results.coverage);
         let chaos = &self.search.chaos;
         let left_out = Optional::ALL.into_iter().filter(|kind| !chaos.with.contains(kind));
-        let names: Vec<&str> = left_out.map(Optional::name).collect();
+        let mut names: Vec<&str> = left_out.map(Optional::name).collect();
+        // Some services get new partitions without the option.
+        names.retain(|name| results.coverage.possible.iter().all(|cell| cell.kind != *name));
         if !lines.is_empty() && !names.is_empty() && chaos.profile.reaches_application() {
             lines.push(format!("not asked for: --with {}", names.join(",")));
         }

@@ -214,8 +214,12 @@ impl<'a> Route<'a> {
         let server = exchange.callee.map_or(Party::Server(exchange.server), Party::Instance);
         let is_sent = has(&exchange.sent, self.id);
         let is_received = has(&exchange.received, self.id);
-        let what = if is_sent || is_received { named(self.id) } else { "the next request".to_owned() };
-        let label = exchange.subject.as_ref().map_or(what.clone(), |subject| format!("{what} ({subject})"));
+        let label = match (&exchange.subject, is_sent || is_received) {
+            (Some(subject), true) if !subject.contains(self.id) => format!("{subject} {}", named(self.id)),
+            (Some(subject), _) => subject.clone(),
+            (None, true) => named(self.id),
+            (None, false) => "the next request".to_owned(),
+        };
         let answer = match exchange.hit {
             Some(Hit::Exchange(fault)) => {
                 let words = fault.to_string();

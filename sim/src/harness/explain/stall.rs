@@ -19,7 +19,9 @@ fn is_routine(api: ApiKey) -> bool {
         ApiVersions, ConsumerGroupHeartbeat, FindCoordinator, Heartbeat, Metadata, ShareGroupHeartbeat,
     };
     let is_lookup = matches!(api, ApiVersions | Metadata | FindCoordinator);
-    let is_heartbeat = matches!(api, Heartbeat | ConsumerGroupHeartbeat | ShareGroupHeartbeat);
+    // A library leaves its group when the application has not polled for `max.poll.interval.ms`.
+    let is_heartbeat =
+        matches!(api, Heartbeat | ConsumerGroupHeartbeat | ShareGroupHeartbeat | ApiKey::LeaveGroup);
     is_lookup || is_heartbeat || matches!(api, ApiKey::Fetch | ApiKey::ShareFetch)
 }
 

@@ -214,11 +214,6 @@ const ERRORS: &[Error] = &[
     passing(&[Heartbeat, SyncGroup, OffsetCommit], "ILLEGAL_GENERATION", Needs::Api(JoinGroup)),
     passing(&[ConsumerGroupHeartbeat, ShareGroupHeartbeat], "FENCED_MEMBER_EPOCH", Needs::Rejoin),
     passing(&[OffsetCommit], "STALE_MEMBER_EPOCH", Needs::Api(ConsumerGroupHeartbeat)),
-    Error {
-        needs: Needs::StableOffsets,
-        scope: Scope::One,
-        ..error(&[OffsetFetch], "UNSTABLE_OFFSET_COMMIT")
-    },
     Error { needs: Needs::Api(EndTxn), ..error(OF_TRANSACTION, "CONCURRENT_TRANSACTIONS") },
     Error {
         scope: Scope::One,
@@ -229,6 +224,8 @@ const ERRORS: &[Error] = &[
     fatal(&[Fetch, ListOffsets], "TOPIC_AUTHORIZATION_FAILED", Needs::Authorizer),
     fatal(&[Metadata], "UNKNOWN_TOPIC_OR_PARTITION", Needs::Nothing),
     fatal(&[OffsetFetch], "NOT_COORDINATOR", Needs::Nothing),
+    // If this meets a rebalance, librdkafka may reset its offset. By default it comes only from an open transaction.
+    Error { scope: Scope::One, ..fatal(&[OffsetFetch], "UNSTABLE_OFFSET_COMMIT", Needs::StableOffsets) },
     fatal(OF_GROUP, "GROUP_AUTHORIZATION_FAILED", Needs::Authorizer),
     fatal(OF_TRANSACTION, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", Needs::Authorizer),
     fatal(&[Fetch, ListOffsets, JoinGroup, SyncGroup, OffsetFetch], "UNKNOWN_SERVER_ERROR", Needs::Nothing),

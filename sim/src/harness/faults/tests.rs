@@ -211,7 +211,6 @@ fn an_error_is_injected_only_where_the_cluster_can_give_it() {
         "REQUEST_TIMED_OUT",
         "TOPIC_AUTHORIZATION_FAILED",
         "UNKNOWN_TOPIC_ID",
-        "UNSTABLE_OFFSET_COMMIT",
     ];
     assert_eq!(Vec::from_iter(&errors(&circumstances(&usage(&apis, 13))) - &errors(&plain)), impossible);
 }

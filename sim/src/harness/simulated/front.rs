@@ -63,6 +63,8 @@ pub(super) struct Front<'a> {
     pub denials: u64,
     /// The end of the last `skip` step. Clients stand still until then, so that time does not make a connection idle.
     skipped_to: Time,
+    /// When a broker's port has last refused connections.
+    refused_at: Option<Time>,
 }
 
 struct Connection {
@@ -114,6 +116,7 @@ impl<'a> Front<'a> {
             service,
             denials: 0,
             skipped_to: Time::ZERO,
+            refused_at: None,
         }
     }
 
@@ -326,9 +329,15 @@ impl<'a> Front<'a> {
         self.close(world, real);
     }
 
-    /// Returns whether an instance has long been waiting for a response.
-    pub fn keeps_waiting(&self, instance: InstanceId, now: Time) -> bool {
-        self.connections.values().any(|one| one.instance == Some(instance) && one.has_waited_long(now))
+    /// Notes what may have made an instance exit, although none of its requests has failed.
+    pub fn on_exit(&mut self, instance: InstanceId, is_available: bool, world: &World) {
+        let now = world.now();
+        let is_waiting = |one: &Connection| one.instance == Some(instance) && one.has_waited_long(now);
+        if !is_available || self.connections.values().any(is_waiting) {
+            self.add_trouble(Some(instance), Trouble::Outage, world);
+        } else if self.refused_at.is_some_and(|at| now <= at + LONG_WAIT) {
+            self.add_trouble(Some(instance), Trouble::Disconnected, world);
+        }
     }
 
     fn add_trouble(&mut self, instance: Option<InstanceId>, trouble: Trouble, world: &World) {
@@ -442,6 +451,9 @@ impl<'a> Front<'a> {
     pub fn report_ports(&mut self, world: &World) {
         for (broker, node) in world.nodes.broker_nodes().take(self.listening.len()) {
             let accepts = !world.refuses_clients(node);
+            if !accepts {
+                self.refused_at = Some(world.now());
+            }
             if self.listening.insert(broker, accepts) != Some(accepts) {
                 self.outputs.push_back(Output::Listening { broker, accepts });
             }

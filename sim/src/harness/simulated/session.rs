@@ -9,7 +9,6 @@ use super::observer::{ServiceObserver, topics_of};
 use super::snapshot::Snapshot;
 use crate::harness::cluster::{Advanced, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent};
 use crate::harness::explain::{stall, story_of_transfer};
-use crate::harness::history::conduct::Trouble;
 use crate::harness::history::{Ending, Observations, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
 use kafka::time::Time;
@@ -117,11 +116,7 @@ impl<'a> Session<'a> {
             ServiceEvent::Connects { instance, connection } => self.front.on_connecting(connection, instance),
             ServiceEvent::Exits { instance, exit } => {
                 world.hash_of_service(exit.to_string().as_bytes());
-                let is_outage =
-                    self.front.keeps_waiting(instance, world.now()) || !inspect::is_available(world);
-                if let Some(service) = self.front.service.as_mut().filter(|_| is_outage) {
-                    service.on_trouble(instance, Trouble::Outage, world.now());
-                }
+                self.front.on_exit(instance, inspect::is_available(world), world);
             }
             ServiceEvent::Baseline { expectation, part } => {
                 if let Some(service) = &mut self.front.service {
