@@ -13,7 +13,7 @@ use simulator::scenarios::verbs::expectation::Guarantee;
 const INTERVAL: Micros = Micros(1_000_000);
 
 /// How long a record must have been committed without its output.
-const MISSING_FOR: Micros = Micros(2_000_000);
+const MISSING_FOR: Micros = Micros(1_000_000);
 
 #[derive(Default)]
 pub(super) struct Suspicion {
