@@ -27,7 +27,6 @@ pub mod host;
 pub mod machine;
 pub mod probe;
 pub mod queue;
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command runs a guided search"))]
 pub(crate) mod signals;
 pub mod work;
 

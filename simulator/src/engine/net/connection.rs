@@ -208,7 +208,7 @@ impl Connections {
     }
 
     /// Returns the node that has accepted a connection, or `None` if that has been removed.
-    pub fn acceptor(&self, id: ConnectionId) -> Option<NodeId> {
+    pub(crate) fn acceptor(&self, id: ConnectionId) -> Option<NodeId> {
         let connection = self.slots.get((id.0 & ((1 << SLOT_BITS) - 1)) as usize)?.connection.as_ref()?;
         (connection.id == id).then_some(connection.acceptor)
     }

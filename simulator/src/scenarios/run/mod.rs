@@ -30,7 +30,6 @@ pub(crate) mod feed;
 mod feed_records;
 mod fork;
 mod groups;
-#[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "only the command reports panics"))]
 pub mod in_progress;
 pub mod internal_topics;
 pub(in crate::scenarios) mod key_readers;
