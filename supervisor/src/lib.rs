@@ -20,6 +20,7 @@ mod clock_page;
 mod clocks;
 mod counter;
 mod descriptors;
+mod disks;
 mod exec;
 mod file_times;
 mod filter;
@@ -51,6 +52,7 @@ mod waiter;
 mod watchdog;
 
 pub use caveat::{Caveat, Server};
+pub use disks::Survivors;
 pub use network::ConnectionId;
 pub use state::{ContainerId, GroupId};
 pub use trace::{Difference, first_difference};
@@ -186,6 +188,7 @@ pub struct Supervisor {
     timers: timers::Timers,
     network: network::Network,
     file_times: file_times::FileTimes,
+    disks: disks::Disks,
     temporary: temporary::Temporary,
     leftovers: leftovers::Leftovers,
     rescue: rescue::Rescue,
@@ -226,6 +229,7 @@ impl Supervisor {
             network,
             file_times: file_times::FileTimes::new(),
             leftovers: leftovers::Leftovers::new(temporary.shared()),
+            disks: disks::Disks::default(),
             rescue: rescue::Rescue::default(),
             temporary,
             waiter,

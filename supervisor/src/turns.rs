@@ -9,6 +9,7 @@ use crate::clocks::monotonic;
 use crate::pace::cpu_time_of_process;
 use crate::stalls;
 use crate::state::{CallState, Next, Thread, Wait};
+use crate::trace::OBSERVED_CALLS;
 use crate::tracee::{Gone, Stop};
 use crate::watchdog::{self, Finding};
 use crate::{Event, Supervisor, Time};
@@ -130,13 +131,24 @@ impl Supervisor {
         loop {
             thread.page.set(monotonic(self.now));
             let stop = self.resume(thread)?;
-            self.spend(thread, thread.page.advance());
+            if !self.is_only_traced(thread, stop)? {
+                self.spend(thread, thread.page.advance());
+            }
             thread.wake_at = self.now;
             match self.on_stop(thread, stop)? {
                 Turn::Continues => {}
                 turn => return Ok(turn),
             }
         }
+    }
+
+    /// Returns whether a thread would not have stopped without a trace. Its reads of the clock must then keep adding
+    /// up, or the trace would change the run.
+    fn is_only_traced(&self, thread: &Thread, stop: Stop) -> Result<bool, Gone> {
+        if self.trace.is_none() || stop != Stop::Call {
+            return Ok(false);
+        }
+        Ok(OBSERVED_CALLS.contains(&thread.tracee.registers()?.call().number))
     }
 
     /// Lets a thread run until its next stop.

@@ -70,6 +70,7 @@ pub enum Call {
     },
     Signal(SignalCall),
     WaitForChild(ChildWait),
+    Sync(SyncCall),
     Lock(LockCall),
     Machine(MachineCall),
     /// Creates an object of System V IPC, or a message queue.
@@ -300,6 +301,7 @@ pub enum PathCall {
     /// Changes the content of a file, but never waits.
     WriteAt {
         fd: FdNumber,
+        change: Change,
     },
     /// `times` is null for the current time, or has the access and the modification time.
     SetTimes {
@@ -416,4 +418,24 @@ pub enum MachineCall {
     Sysinfo(Address),
     Usage { who: i32, result: Address },
     Times(Address),
+}
+
+/// How [`PathCall::WriteAt`] changes its file.
+#[derive(Copy, Clone)]
+pub enum Change {
+    Bytes {
+        buffers: Buffers,
+        position: u64,
+    },
+    /// A write that can ask for a sync by its flags.
+    Flagged,
+    Length,
+}
+
+/// A call that makes writes durable.
+#[derive(Copy, Clone)]
+pub enum SyncCall {
+    File(FdNumber),
+    Mapping { address: Address, length: u64 },
+    All,
 }

@@ -281,6 +281,9 @@ fn file(number: i64, next: &mut Arguments) -> Option<Call> {
             buffers: Buffers::Vector { address: next.take(), count: next.take() },
             position: next.take(),
         },
+        libc::SYS_fsync | libc::SYS_fdatasync => Call::Sync(SyncCall::File(next.take())),
+        libc::SYS_msync => Call::Sync(SyncCall::Mapping { address: next.take(), length: next.take() }),
+        libc::SYS_sync | libc::SYS_syncfs => Call::Sync(SyncCall::All),
         libc::SYS_fstat => Call::Stat { path: Address::NULL, result: next.skip(1).take(), is_statx: false },
         libc::SYS_newfstatat => {
             Call::Stat { path: next.skip(1).take(), result: next.take(), is_statx: false }
@@ -304,11 +307,24 @@ fn file(number: i64, next: &mut Arguments) -> Option<Call> {
                 PathCall::SetAttributes(PathAt { directory: next.take(), name: Address::NULL })
             }
             libc::SYS_truncate => PathCall::Truncate(next.path()),
-            libc::SYS_pwrite64
-            | libc::SYS_pwritev
-            | libc::SYS_pwritev2
-            | libc::SYS_ftruncate
-            | libc::SYS_fallocate => PathCall::WriteAt { fd: next.take() },
+            libc::SYS_pwrite64 => PathCall::WriteAt {
+                fd: next.take(),
+                change: Change::Bytes {
+                    buffers: Buffers::One { address: next.take(), length: next.take() },
+                    position: next.take(),
+                },
+            },
+            libc::SYS_pwritev => PathCall::WriteAt {
+                fd: next.take(),
+                change: Change::Bytes {
+                    buffers: Buffers::Vector { address: next.take(), count: next.take() },
+                    position: next.take(),
+                },
+            },
+            libc::SYS_pwritev2 => PathCall::WriteAt { fd: next.take(), change: Change::Flagged },
+            libc::SYS_ftruncate | libc::SYS_fallocate => {
+                PathCall::WriteAt { fd: next.take(), change: Change::Length }
+            }
             libc::SYS_utimensat => {
                 PathCall::SetTimes { path: next.path_at(), times: next.take(), unit: Unit::Timespec }
             }

@@ -33,7 +33,7 @@ impl Direction {
     }
 }
 
-fn total_of(parts: &[(Address, usize)]) -> usize {
+pub(super) fn total_of(parts: &[(Address, usize)]) -> usize {
     parts.iter().fold(0, |total, (_, length)| total.saturating_add(*length))
 }
 
@@ -59,6 +59,7 @@ impl Supervisor {
                 return self.read_procfs(thread, path, transfer.fd, transfer.buffers, None);
             }
             (Kind::File(file), Direction::Out) => {
+                self.before_write(thread, transfer.fd, *file, transfer.buffers, None);
                 self.on_file_write(thread, *file, transfer.buffers)?;
                 return Err(Failed::LeftToKernel);
             }

@@ -19,6 +19,7 @@ mod procfs;
 mod real_sockets;
 mod signals;
 mod stat;
+mod syncs;
 mod system;
 mod tables;
 mod tcp;
@@ -111,7 +112,12 @@ impl Supervisor {
                 self.select(thread, count, sets, timeout, mask_and_size)
             }
             Call::EpollWait { fd, events, most, timeout, mask } => {
+                let is_new = thread.call.deadline.is_none();
                 self.set_deadline(thread, timeout)?;
+                if is_new && !self.config.has_stalls {
+                    thread.call.deadline =
+                        thread.call.deadline.map(|at| crate::stalls::end_of_epoll(self.now, at));
+                }
                 self.epoll_wait(thread, fd, events, most, thread.tracee.optional_word(mask)?)
             }
             Call::Transfer(transfer) => self.transfer(thread, transfer),
@@ -126,6 +132,7 @@ impl Supervisor {
             Call::NewSocket { family, kind, protocol } => self.new_socket(thread, family, kind, protocol),
             Call::Socket(fd, call) => self.use_socket(thread, fd, call),
             Call::Path(call) => self.use_path(thread, call),
+            Call::Sync(call) => self.sync(thread, call),
             Call::Stat { result, is_statx, .. } => self.stat(thread, result, is_statx),
             Call::Signal(call) => self.use_signals(thread, call),
             Call::WaitForChild(wait) => self.wait_for_child(thread, wait),

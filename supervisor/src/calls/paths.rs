@@ -1,7 +1,7 @@
 //! The calls that open, create, change or remove a file. The kernel executes them, and the supervisor notes when each
 //! file has changed, and which ones the run has left in a temporary directory of the machine.
 
-use super::call::{PathAt, PathCall};
+use super::call::{Change, PathAt, PathCall};
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
 use crate::caveat::Caveat;
@@ -93,8 +93,15 @@ impl Supervisor {
                 }
                 EXECUTED
             }
-            PathCall::WriteAt { fd } => {
+            PathCall::WriteAt { fd, change } => {
                 if let Kind::File(file) = self.descriptor(thread, fd)?.kind {
+                    match change {
+                        Change::Bytes { buffers, position } => {
+                            self.before_write(thread, fd, file, buffers, Some(position))
+                        }
+                        Change::Flagged => self.disks.sync(file),
+                        Change::Length => {}
+                    }
                     self.file_times.on_modified(file, self.reading(&Clock::Wall));
                 }
                 Err(Failed::LeftToKernel)
@@ -216,6 +223,8 @@ impl Supervisor {
         self.on_directory_modified(path);
         if let Ok(file) = path.symlink_metadata() {
             self.file_times.on_created(FileId::of(&file), self.reading(&Clock::Wall));
+            // The inode may have belonged to a file that was removed with unsynced writes.
+            self.disks.sync(FileId::of(&file));
             self.rescue.on_created(FileId::of(&file));
             self.note_leftover(path, FileId::of(&file));
         }

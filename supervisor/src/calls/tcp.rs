@@ -224,6 +224,12 @@ impl Supervisor {
             Some(bound) => bound,
             None => SocketAddr::new(source, self.network.ports.assign()?),
         };
+        let route = (thread.container, peer.port());
+        if self.network.unreachable.contains_key(&route) {
+            let connection = self.network.attach_without_answer(socket)?;
+            self.network.unreachable.entry(route).or_default().push(connection);
+            return Ok(Some(Link { connection, local, peer }));
+        }
         if let Some(accepts) = self.network.owner_ports.get(&peer.port()) {
             if !accepts {
                 return Ok(None);
@@ -235,7 +241,8 @@ impl Supervisor {
         }
         let relay_accepts = self.network.relayed_ports.get(&peer.port()).copied().filter(|_| {
             self.groups[&thread.group].is_relayed
-                && !self.network.ports.is_listening(thread.container, peer.port())
+                && (self.network.relays_own
+                    || !self.network.ports.is_listening(thread.container, peer.port()))
         });
         if relay_accepts == Some(false) {
             return Ok(None);

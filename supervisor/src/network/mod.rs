@@ -14,7 +14,7 @@ pub use ports::{Binding, Route, is_of_this_machine};
 
 use crate::descriptors::{Descriptor, Fd};
 use crate::random::real_random;
-use crate::state::{FileId, ProcessId};
+use crate::state::{ContainerId, FileId, ProcessId};
 use nix::errno::Errno;
 use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, UnixAddr, getsockopt, sockopt};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -95,6 +95,10 @@ pub struct Network {
     pub owner_ports: BTreeMap<u16, bool>,
     /// The ports that the owner relays, each with whether it accepts the connections of relayed groups.
     pub relayed_ports: BTreeMap<u16, bool>,
+    /// Whether a container's connections to its own relayed ports are relayed too.
+    pub relays_own: bool,
+    /// The ports that do not answer a container, each with the connections that wait for an answer.
+    pub unreachable: BTreeMap<(ContainerId, u16), Vec<ConnectionId>>,
     pub ports: ports::Ports,
     pub udp: udp::UdpPorts,
     pub connections: connections::Connections,
@@ -114,6 +118,8 @@ impl Network {
             unix_names: BTreeSet::new(),
             owner_ports: BTreeMap::new(),
             relayed_ports: BTreeMap::new(),
+            relays_own: false,
+            unreachable: BTreeMap::new(),
             ports: ports::Ports::default(),
             udp: udp::UdpPorts::default(),
             connections: connections::Connections::default(),
@@ -137,6 +143,16 @@ impl Network {
 
     pub fn socket(&mut self, inode: u64) -> &mut Socket {
         self.sockets.get_mut(&inode).expect("the socket is known")
+    }
+
+    /// Connects a program's socket so that it seems to be still connecting: it never becomes ready for writing, because
+    /// its buffer is full and nothing reads it.
+    pub fn attach_without_answer(&mut self, socket: &Descriptor) -> Result<ConnectionId, Errno> {
+        let end = self.attach(socket)?;
+        while socket::send(socket.fd().raw(), &[0; 1 << 14], socket::MsgFlags::MSG_DONTWAIT).is_ok() {}
+        let connection = self.connections.add_to_owner(end, 0);
+        self.connections.set_reading(connection, false);
+        Ok(connection)
     }
 
     /// Connects a program's socket to the supervisor, and returns the supervisor's end.

@@ -1,7 +1,8 @@
 //! The ports and connections of the supervisor's owner.
 
-use super::ConnectionId;
-use crate::{Event, GroupId, Supervisor};
+use super::{ConnectionId, Link, Route, State};
+use crate::{ContainerId, Event, GroupId, Supervisor};
+use std::net::{Ipv4Addr, SocketAddr};
 
 impl Supervisor {
     /// Reserves a port on loopback for the caller, and sets whether it accepts connections.
@@ -13,6 +14,40 @@ impl Supervisor {
     /// groups to it are refused unless it `accepts` them, and are otherwise reported as [`Event::Relayed`].
     pub fn relay(&mut self, port: u16, accepts: bool) {
         self.network.relayed_ports.insert(port, accepts);
+    }
+
+    /// Also relays the connections of a container to its own ports from now on.
+    pub fn relay_own_connections(&mut self) {
+        self.network.relays_own = true;
+    }
+
+    /// Sets whether a port answers the new connections of a container. Otherwise they neither succeed nor fail, as
+    /// behind a broken link. Those that are waiting when the port becomes reachable are reset.
+    pub fn set_reachable(&mut self, from: ContainerId, port: u16, is_reachable: bool) {
+        if !is_reachable {
+            self.network.unreachable.entry((from, port)).or_default();
+            return;
+        }
+        for connection in self.network.unreachable.remove(&(from, port)).unwrap_or_default() {
+            self.network.connections.remove(connection);
+            self.scheduler.touch();
+        }
+    }
+
+    /// Connects the caller to a port of a group, unless nothing accepts the connection there.
+    pub fn connect_to(&mut self, group: GroupId, port: u16) -> Option<ConnectionId> {
+        let container = self.groups.get(&group)?.container;
+        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let Route::Listener { inode, end, .. } = self.network.ports.connect(container, local).ok()? else {
+            return None;
+        };
+        let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, self.network.ports.assign().unwrap_or(0)));
+        let connection = self.network.connections.add_to_owner(end, 0);
+        if let State::Listening { backlog, .. } = &mut self.network.socket(inode).state {
+            backlog.push_back(Link { connection, local, peer });
+        }
+        self.scheduler.touch();
+        Some(connection)
     }
 
     /// Returns whether a process of a group listens on a port.

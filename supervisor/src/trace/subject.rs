@@ -42,7 +42,7 @@ impl Supervisor {
                 self.add_descriptor(&mut subject, thread, fd, Direction::In);
                 subject.buffers = Some(buffers);
             }
-            (Some(Call::Path(PathCall::WriteAt { fd })), _) => {
+            (Some(Call::Path(PathCall::WriteAt { fd, .. })), _) => {
                 self.add_descriptor(&mut subject, thread, fd, Direction::Out);
             }
             (Some(Call::Path(call)), _) => {

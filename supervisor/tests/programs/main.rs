@@ -7,6 +7,7 @@ mod files;
 mod limits;
 mod network;
 mod outside;
+mod power;
 mod processes;
 mod signals;
 mod tcp;

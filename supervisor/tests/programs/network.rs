@@ -108,3 +108,30 @@ fn listeners_can_share_a_port() {
             say(len(select.select(all, [], [], 0)[0])); all.pop(0).close()";
     check(code, "0.0 1; 0.0 1");
 }
+
+#[test]
+fn a_connection_to_an_unreachable_port_waits_until_it_is_reset() {
+    let code = "
+        client = socket.socket(); client.setblocking(False); client.connect_ex(('127.0.0.1', 7000))
+        say(len(select.select([], [client], [], 5)[1]))
+        select.select([], [client], []); say(failure(client.recv, 1))";
+    let mut run = Run::start(CONFIG, &python(code));
+    run.supervisor.relay(7000, true);
+    run.supervisor.set_reachable(ContainerId(1), 7000, false);
+    assert_eq!(run.next(9 * SECOND), None);
+    run.supervisor.set_reachable(ContainerId(1), 7000, true);
+    run.finish();
+    assert_eq!(run.lines(), "5.0 0; 9.0 ConnectionResetError");
+}
+
+#[test]
+fn the_owner_connects_to_a_program_that_listens() {
+    let mut run =
+        Run::start(CONFIG, &python("server = accept(listening(7000))[0]; server.send(server.recv(9) * 2)"));
+    assert_eq!(run.supervisor.connect_to(run.group, 7000), None);
+    assert_eq!(run.next(SECOND), None);
+    let connection = run.supervisor.connect_to(run.group, 7000).unwrap();
+    run.supervisor.send(connection, [&b"ab"[..]]);
+    let mut events = std::iter::from_fn(|| run.next(2 * SECOND));
+    assert!(events.any(|event| event == Event::Received(connection, b"abab".into())));
+}

@@ -23,6 +23,7 @@ fn a_trace_changes_nothing_and_repeats() {
     let words = python(
         "
         client, server = pair(); signal.signal(signal.SIGALRM, lambda *_: say('alarm')); signal.alarm(1)
+        for _ in range(200): time.monotonic(); os.access('/', 0)
         thread(lambda: (sleep(2), client.send(os.urandom(4))))
         say(server.recv(4).hex(), os.waitpid(os.posix_spawnp('ls', ['ls', '/dev/null'], os.environ), 0)[1])",
     );
