@@ -47,7 +47,13 @@ macro_rules! errors {
         }
 
         impl ErrorCode {
-            $($(#[$doc])* pub(crate) const $name: ErrorCode = ErrorCode($code);)*
+            $(
+                $(#[$doc])*
+                ///
+                /// Internal: not covered by the compatibility promise.
+                #[doc(hidden)]
+                pub const $name: ErrorCode = ErrorCode($code);
+            )*
             $($(#[$further_doc])* $visibility const $further: ErrorCode = ErrorCode($further_code);)*
 
             /// All error codes that the simulation uses.

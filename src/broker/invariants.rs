@@ -1,13 +1,15 @@
 //! Compares what a broker keeps in memory with its logs.
 
 use super::Broker;
+use super::replica::partition::Partition;
 use crate::disk::Disk;
 use crate::ids::TopicPartition;
-use crate::invariant::{Checked, require, require_equal};
+use crate::invariant::{Checked, require};
+use crate::log::batch::RecordBatch;
 
 impl Broker {
-    /// Compares a replica's state with its batches. If the broker coordinates that partition of an internal topic, also
-    /// compares the coordinator's state. The reads would change a run, so `disk` must be a copy.
+    /// Compares a replica's state with its batches and its files. If the broker coordinates that partition of an
+    /// internal topic, also compares the coordinator's state. The reads would change a run, so `disk` must be a copy.
     ///
     /// # Errors
     /// A description of the first difference.
@@ -15,28 +17,59 @@ impl Broker {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn check_derived_state(&self, partition: TopicPartition, disk: &mut dyn Disk) -> Checked {
-        let Some(replica) = self.data.replicas.partition(partition) else { return Ok(()) };
+        let replicas = &self.data.replicas;
+        let Some(replica) = replicas.partition(partition).filter(|_| replicas.is_usable(partition)) else {
+            return Ok(());
+        };
         let batches = replica.log.check_invariants(replica.high_watermark, disk)?;
-        if let Some(leader) = replica.leader() {
-            let mut followers = Vec::from_iter(leader.followers.iter().map(|follower| follower.broker));
-            let mut assigned = Vec::from_iter(replica.replicas.iter().copied().filter(|it| *it != self.id()));
-            followers.sort_unstable();
-            assigned.sort_unstable();
-            require_equal!(followers, assigned, "the list of followers");
-            require!(
-                leader.epoch_start <= replica.log.end_offset(),
-                "the leader epoch starts after the log's end"
-            );
+        replicas.check_invariants(replica)?;
+        self.data.fetchers.check_invariants(replica)?;
+        self.check_coordinators(replica, &batches)?;
+        match &self.data.shares {
+            Some(shares) => shares.check_invariants(replica, &batches, &self.data.era.rules),
+            None => Ok(()),
         }
-        let (topic, number) = (partition.topic, partition.partition);
-        let groups = Some(self.groups()).filter(|it| it.topic() == topic && it.coordinates(number));
-        let transactions = self.transactions().filter(|it| it.topic() == topic && it.coordinates(number));
-        let coordinates = groups.is_some() || transactions.is_some();
-        require!(replica.is_leader() || !coordinates, "a follower acts as the coordinator");
+    }
+
+    /// Checks that the online log directories have no log that the broker has forgotten. `disk` must be a copy.
+    ///
+    /// # Errors
+    /// A description of the first such log.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn check_log_directories(&self, disk: &mut dyn Disk) -> Checked {
+        self.data.replicas.check_directories(disk)
+    }
+
+    /// Returns whether a coordinator of this broker has loaded a partition of its internal topic.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn coordinates(&self, partition: TopicPartition) -> bool {
+        let TopicPartition { topic, partition: number } = partition;
+        self.groups().topic() == topic && self.groups().coordinates(number)
+            || self.transactions().is_some_and(|it| it.topic() == topic && it.coordinates(number))
+            || self.data.shares.as_ref().is_some_and(|shares| shares.coordinates(partition))
+    }
+
+    fn check_coordinators(&self, replica: &Partition, batches: &[RecordBatch]) -> Checked {
+        let TopicPartition { topic, partition: number } = replica.tp;
+        let groups = Some(self.groups()).filter(|it| it.topic() == topic);
+        let transactions = self.transactions().filter(|it| it.topic() == topic);
+        if !replica.is_leader() {
+            require!(!self.coordinates(replica.tp), "a follower acts as the coordinator");
+            groups.map_or(Ok(()), |groups| groups.check_unloaded(number))?;
+            return transactions.map_or(Ok(()), |transactions| transactions.check_unloaded(number));
+        }
         // A coordinator keeps what it has loaded when records of its log are deleted.
-        if replica.high_watermark == replica.log.end_offset() && replica.log.start_offset().0 == 0 {
-            groups.map_or(Ok(()), |groups| groups.check_invariants(number, &batches))?;
-            transactions.map_or(Ok(()), |transactions| transactions.check_invariants(number, &batches))?;
+        let has_all_records = replica.log.start_offset().0 == 0;
+        if self.coordinates(replica.tp)
+            && has_all_records
+            && replica.high_watermark == replica.log.end_offset()
+        {
+            groups.map_or(Ok(()), |groups| groups.check_invariants(number, batches))?;
+            transactions.map_or(Ok(()), |transactions| transactions.check_invariants(number, batches))?;
         }
         Ok(())
     }

@@ -218,6 +218,14 @@ impl Broker {
         self.control.is_running() && !self.control.is_closing()
     }
 
+    /// Returns whether the broker serves requests, and neither a client quota nor a login can delay one.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn handles_requests_at_once(&self) -> bool {
+        self.is_serving() && self.data.security.is_none() && self.data.replicas.client_quotas.is_none()
+    }
+
     /// Returns whether the broker has closed its ports to shut down.
     #[doc(hidden)]
     pub fn is_closing(&self) -> bool {
@@ -489,6 +497,7 @@ impl Broker {
 
     #[inline]
     fn end_step(&mut self, env: &mut Env<'_>) {
+        self.control.continue_after_fetchers(&mut self.data, env);
         self.handle_parked(env);
         self.data.serve_groups(env);
         if self.data.transactions.is_some() {

@@ -204,6 +204,7 @@ impl<N: Node> Bench<N> {
             Effect::Deliver(delivery) => self.delivered.push_back(delivery),
             Effect::Note(note) => match *note {
                 Note::Client(note) => self.notes.push(note),
+                Note::Ruled(_) => {}
                 other => panic!("a client recorded a note that is not a client note: {other:?}"),
             },
             other => panic!("a client produced an unexpected effect: {other:?}"),

@@ -80,6 +80,8 @@ pub struct Application {
     processed_to: BTreeMap<TopicPartition, Offset>,
     /// Whether an application that flushes before it commits may make its next commit.
     has_flushed: bool,
+    /// Whether `close` has begun to commit the offsets of all polled records, processed or not.
+    commits_on_close: bool,
     /// How often each record has thrown.
     exceptions: BTreeMap<(TopicPartition, Offset), u32>,
     /// The time of the last call to `poll`.
@@ -102,12 +104,26 @@ impl Application {
             behaviour: Arc::default(),
             processed_to: BTreeMap::new(),
             has_flushed: false,
+            commits_on_close: false,
             exceptions: BTreeMap::new(),
             polled_at: now,
             retried_from: BTreeMap::new(),
         };
         application.poll(now);
         application
+    }
+
+    /// Calls `close` on a consumer with `enable.auto.commit`.
+    pub(super) fn close(&mut self) {
+        self.doing = Doing::Closes;
+        self.commits_on_close = true;
+    }
+
+    /// Takes over the unfinished records whose offsets `close` has committed, because no member polls them again.
+    pub(super) fn continue_work_of(&mut self, former: &mut Application) {
+        if former.commits_on_close {
+            self.work = std::mem::take(&mut former.work);
+        }
     }
 
     /// Sets the behaviour of the application, apart from its processing, which [`Self::change`] sets.

@@ -428,9 +428,12 @@ impl Consumer {
 
     fn become_member(&mut self, topics: Vec<Topic>, now: Time) -> &mut Membership {
         self.subscriptions.partitions.clear();
-        let former = self.member.take().map_or(Vec::new(), |member| member.calls);
         let mut member = Member::new(&self.config, &self.era, topics, self.behaviour.processing, now);
+        if let Some(former) = &mut self.member {
+            member.application.continue_work_of(&mut former.application);
+        }
         member.application.set_behaviour(&self.behaviour);
+        let former = self.member.take().map_or(Vec::new(), |member| member.calls);
         member.calls = former.into_iter().map(|(call, _)| (call, RequestPurpose::Former)).collect();
         &mut self.member.insert(Box::new(member)).membership
     }
@@ -444,7 +447,7 @@ impl Consumer {
         }
         if member.application.doing != Doing::Closes {
             member.forget_commit(Commit::Sync);
-            member.application.doing = Doing::Closes;
+            member.application.close();
             (member.commit_again_at, member.commit_until) = (Some(env.now), env.now + timeout);
         }
     }

@@ -4,18 +4,18 @@
 use super::Name;
 use super::consumer::{ConsumerGroup, Timeout};
 use super::coordinator::GroupCoordinator;
-use super::metadata::{Group, GroupState};
-use super::records::GroupMetadataValue;
+use super::metadata::{CommittedRecord, Group, GroupState};
+use super::records::{GroupMetadataValue, OffsetAndMetadata};
 use super::shard_loading::changes_in;
 use super::shards::{Change, Kind, Logged};
 use crate::collections::Collect;
 use crate::ids::{Offset, TopicPartition};
 use crate::invariant::{Checked, require, require_equal};
 use crate::log::batch::RecordBatch;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-/// For each group and partition, the offset of the commit's batch and the committed offset.
-type Offsets = BTreeMap<(Name, TopicPartition), (Offset, Offset)>;
+/// For each group and partition, the offset of the commit's batch and what it has committed.
+type Offsets = BTreeMap<(Name, TopicPartition), (Offset, OffsetAndMetadata)>;
 
 /// The state after all records of a partition of `__consumer_offsets`.
 #[derive(Default)]
@@ -32,9 +32,7 @@ impl Replayed {
         match change {
             Change::Offsets { group, producer_id, offsets } => {
                 let all = producer_id.map_or(&mut self.offsets, |id| self.pending.entry(id).or_default());
-                all.extend(
-                    offsets.into_iter().map(|(of, committed)| ((group.clone(), of), (at, committed.offset))),
-                );
+                all.extend(offsets.into_iter().map(|(of, committed)| ((group.clone(), of), (at, committed))));
             }
             Change::Tombstones { group, partitions, .. } => {
                 for all in self.pending.values_mut().chain([&mut self.offsets]) {
@@ -45,8 +43,9 @@ impl Replayed {
                 for (key, commit) in
                     self.pending.remove(&producer_id).filter(|_| is_commit).unwrap_or_default()
                 {
-                    let newest = self.offsets.entry(key).or_insert(commit);
-                    *newest = commit.max(*newest);
+                    if self.offsets.get(&key).is_none_or(|(known_at, _)| *known_at < commit.0) {
+                        self.offsets.insert(key, commit);
+                    }
                 }
             }
             _ => {}
@@ -54,7 +53,25 @@ impl Replayed {
     }
 }
 
+/// Returns the entries of [`Offsets`] for the commits of a group.
+fn entries<'a>(
+    group: &'a Name,
+    commits: &'a BTreeMap<TopicPartition, CommittedRecord>,
+) -> impl Iterator<Item = ((Name, TopicPartition), (Offset, OffsetAndMetadata))> + 'a {
+    commits.iter().map(|(of, it)| ((group.clone(), *of), (it.appended_at, it.committed.clone())))
+}
+
 impl GroupCoordinator {
+    /// Checks that nothing is left of a partition that the broker does not lead.
+    pub(crate) fn check_unloaded(&self, shard: i32) -> Checked {
+        let mut names =
+            self.groups.names().chain(self.shards.newest.names()).chain(self.shards.committed.names());
+        match names.find(|name| self.partition_of(name) == shard) {
+            Some(name) => Err(format!("a follower still has group {name}")),
+            None => Ok(()),
+        }
+    }
+
     /// Checks the groups of a partition that this coordinator has loaded. `batches` are all of its log.
     pub(crate) fn check_invariants(&self, shard: i32, batches: &[RecordBatch]) -> Checked {
         if !self.is_new() || self.has_uncommitted_writes(shard) {
@@ -72,39 +89,44 @@ impl GroupCoordinator {
             }
         }
         let groups = || self.groups.iter().filter(|group| self.partition_of(&group.name) == shard);
-        let committed =
-            |offsets: &Offsets| Vec::from_iter(offsets.iter().map(|(key, (_, it))| (key.clone(), *it)));
-        let kept = groups().flat_map(|group| {
-            group.offsets.iter().map(|(of, record)| ((group.name.clone(), *of), record.committed.offset))
-        });
-        require_equal!(
-            Vec::from_iter(kept.into_iter().collect_map()),
-            committed(&replayed.offsets),
-            "the list of offsets"
-        );
-        let kept =
-            groups().flat_map(|group| &group.pending_txn_offsets).filter(|(_, offsets)| !offsets.is_empty());
-        let pending = replayed.pending.iter().filter(|(_, offsets)| !offsets.is_empty());
-        let (kept, pending): (BTreeSet<_>, BTreeSet<_>) =
-            (kept.map(|it| it.0).collect_set(), pending.map(|it| it.0).collect_set());
-        require_equal!(kept, pending, "the list of producers with pending offsets");
+        let kept: Offsets = groups().flat_map(|group| entries(&group.name, &group.offsets)).collect_map();
+        require_equal!(kept, replayed.offsets, "the list of offsets");
+        let mut pending = BTreeMap::<i64, Offsets>::new();
+        for group in groups() {
+            for (producer_id, commits) in group.pending_txn_offsets.iter().filter(|(_, it)| !it.is_empty()) {
+                let is_indexed = self
+                    .in_transactions
+                    .get(&(shard, *producer_id))
+                    .is_some_and(|it| it.contains(&group.name));
+                require!(is_indexed, "no marker of producer {producer_id} will reach group {}", group.name);
+                pending.entry(*producer_id).or_default().extend(entries(&group.name, commits));
+            }
+        }
+        replayed.pending.retain(|_, offsets| !offsets.is_empty());
+        require_equal!(pending, replayed.pending, "the list of pending offsets");
 
         for name in replayed.groups.names() {
             require!(self.groups.contains(name), "group {name} is in the log, but is not loaded");
         }
         for group in groups() {
             let name = &group.name;
+            match (self.shards.newest.get(name), self.shards.committed.get(name)) {
+                // As in Kafka, the record of a classic group is not replayed when it is written.
+                (Some(Kind::Classic { .. }), Some(Kind::Classic { .. })) => {}
+                (newest, committed) => require_equal!(newest, committed, "group {name}"),
+            }
             match (self.shards.newest.get(name), replayed.groups.get(name)) {
                 (Some(Kind::Consumer(kept)), Some(Kind::Consumer(logged))) => {
                     self.check_consumer_group(name, kept, logged)?
                 }
                 (Some(Kind::Share(kept)), Some(Kind::Share(logged))) => {
-                    require_equal!(kept, logged, "share group {name}")
+                    require_equal!(kept, logged, "share group {name}");
+                    kept.members.keys().try_for_each(|id| self.check_session(name, id))?
                 }
                 (Some(Kind::Classic { .. }), Some(Kind::Classic { .. }) | None) => {
                     check_classic_group(group, replayed.classic.get(name))?
                 }
-                (_, None | Some(Kind::Classic { is_simple: true })) => {}
+                (None, None) => {}
                 _ => return Err(format!("group {name} has another type in the log")),
             }
         }
@@ -120,13 +142,22 @@ impl GroupCoordinator {
         for ((id, member), logged) in kept.members.iter().zip(logged.members.values()) {
             require_equal!(member.subscription, logged.subscription, "the subscription of member {id}");
             let (own, logged) = (&member.assignment, &logged.assignment);
-            let is_same =
-                (own.epoch, own.state) == (logged.epoch, logged.state) && own.taken().eq(logged.taken());
+            let is_same = (own.epoch, own.previous_epoch, own.state)
+                == (logged.epoch, logged.previous_epoch, logged.state)
+                && own.assigned.keys().eq(logged.assigned.keys())
+                && own.revoking.keys().eq(logged.revoking.keys());
             require!(is_same, "member {id} has the assignment {own:?}, but the log has {logged:?}");
-            let session = (name.clone(), Some((id.clone(), Timeout::Session)));
-            require!(self.shards.timers.get(&session).is_some(), "the session of member {id} cannot expire");
+            self.check_session(name, id)?;
         }
         kept.check_indexes(&self.era.rules).map_err(|difference| format!("in group {name}, {difference}"))
+    }
+
+    fn check_session(&self, name: &Name, id: &Name) -> Checked {
+        require!(
+            self.timeout_of(name, id, Timeout::Session).is_some(),
+            "the session of member {id} cannot expire"
+        );
+        Ok(())
     }
 }
 
@@ -143,6 +174,12 @@ fn check_classic_group(group: &Group, logged: Option<&GroupMetadataValue>) -> Ch
         is_rebalancing || (state == GroupState::Empty) == group.members.is_empty(),
         "group {name} is {state:?}"
     );
+    if state == GroupState::Stable {
+        let kept = group.members.iter().map(|member| (&member.id, &member.assignment)).collect_map();
+        let members = logged.into_iter().flat_map(|logged| &logged.members);
+        let logged = members.map(|member| (&member.member, &member.assignment)).collect_map();
+        require_equal!((group.generation, kept), (stored, logged), "the generation of group {name}");
+    }
     let has_leader = group.members.iter().any(|member| Some(&member.id) == group.leader.as_ref());
     require!(has_leader || group.members.is_empty(), "the leader of group {name} is not a member");
     for member in &group.members {

@@ -302,6 +302,11 @@ impl PartitionLog {
             self.partition,
             self.end
         );
+        assert!(
+            self.active.size + added.size <= self.config.segment_bytes,
+            "the active segment of {} must be rolled before it exceeds segment.bytes",
+            self.partition
+        );
         let mut position = self.active.size as u32;
         let interval = self.config.index_interval_bytes;
         self.active.append(entries, added, interval, self.rules.index_entry, disk)?;
@@ -364,5 +369,38 @@ impl PartitionLog {
             None => self.producers.take_snapshot(&self.directory, base, &self.rules, disk)?,
         }
         self.flush_up_to(base, now, disk)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command::ProducerRecord;
+    use crate::config::BrokerConfig;
+    use crate::era::Era;
+    use crate::ids::{BrokerId, TopicPartition};
+    use crate::testing::MemoryDisk;
+
+    /// Writes a batch without a roll, to a segment that lacks this many bytes for it.
+    fn write_with_missing_bytes(missing: u64) {
+        let disk = &mut MemoryDisk::default();
+        let record = ProducerRecord { key: None, value: None, headers: Vec::new() };
+        let entries = [records::build_at(Timestamp(5), &[record])];
+        let era = Era::parse("4.4").unwrap();
+        let mut config = BrokerConfig::new(&era, BrokerId(0), &[]).unwrap().topic_defaults;
+        config.segment_bytes = entries[0].size() - missing;
+        let mut log = PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, disk).unwrap();
+        log.write(&entries, &Added::of(Offset::ZERO, &entries), Time::ZERO, disk).unwrap();
+    }
+
+    #[test]
+    fn a_segment_may_have_exactly_segment_bytes() {
+        write_with_missing_bytes(0);
+    }
+
+    #[test]
+    #[should_panic(expected = "exceeds segment.bytes")]
+    fn a_larger_segment_is_a_bug() {
+        write_with_missing_bytes(1);
     }
 }

@@ -71,7 +71,7 @@ impl PartitionLog {
         current: &PartitionLog,
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
-        self.lifecycle.first_dirty = current.lifecycle.first_dirty;
+        self.inherit_cleaner_checkpoint(current.lifecycle.first_dirty);
         self.lifecycle.replacements = current.lifecycle.replacements;
         if let (None, Some(id)) = (self.topic_id, current.topic_id) {
             self.assign_topic_id(id, disk)?;

@@ -2,8 +2,8 @@
 
 use super::batch::RecordBatch;
 use super::index::{OFFSET_ENTRY, TIME_ENTRY};
-use super::partition_log::{BatchInfo, PartitionLog};
-use super::producer_state::sequence_after;
+use super::partition_log::{BatchInfo, Lifecycle, PartitionLog};
+use super::producer_state::{self, ProducerEntry, sequence_after};
 use super::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use super::segment::{self, Segment};
 use super::transaction_index::{self, IndexedAbort};
@@ -18,8 +18,10 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 struct Producer {
     epoch: i16,
-    /// The last sequence number and the last offset of its last batch in that epoch.
-    last: Option<(i32, Offset)>,
+    /// The last sequence number and the last offset of each of its batches in that epoch.
+    batches: Vec<(i32, Offset)>,
+    /// The coordinator epoch in its last marker.
+    coordinator_epoch: Option<i32>,
     transaction: Option<Offset>,
 }
 
@@ -41,32 +43,61 @@ impl Replayed {
         let (header, marker) = (&batch.header, batch.header.base_offset);
         let producer = self.producers.entry(header.producer_id).or_default();
         if std::mem::replace(&mut producer.epoch, header.producer_epoch) != header.producer_epoch {
-            producer.last = None;
+            producer.batches.clear();
         }
         if header.attributes & CONTROL == 0 {
             let sequence = sequence_after(header.base_sequence, header.last_offset_delta);
-            producer.last = Some((sequence, header.last_offset()));
+            producer.batches.push((sequence, header.last_offset()));
             if header.attributes & TRANSACTIONAL != 0 {
                 producer.transaction.get_or_insert(header.base_offset);
             }
-        } else if let Some(first) = producer.transaction.take() {
-            self.ended.push((first, marker));
-            if matches!(ControlRecord::of(batch), Some(ControlRecord::Abort { .. })) {
-                let last_stable = self.first_open().unwrap_or(marker + 1);
-                self.aborted.push(IndexedAbort {
-                    producer_id: header.producer_id,
-                    first,
-                    marker,
-                    last_stable,
-                });
+            return;
+        }
+        let (is_abort, coordinator_epoch) = match ControlRecord::of(batch) {
+            Some(ControlRecord::Abort { coordinator_epoch }) => (true, coordinator_epoch),
+            Some(ControlRecord::Commit { coordinator_epoch }) => (false, coordinator_epoch),
+            _ => return,
+        };
+        producer.coordinator_epoch = Some(coordinator_epoch);
+        let Some(first) = producer.transaction.take() else { return };
+        self.ended.push((first, marker));
+        if is_abort {
+            let last_stable = self.first_open().unwrap_or(marker + 1);
+            self.aborted.push(IndexedAbort { producer_id: header.producer_id, first, marker, last_stable });
+        }
+    }
+
+    /// Compares the producers in memory, or in a snapshot, with the batches so far.
+    fn check_entries(&self, entries: &BTreeMap<i64, ProducerEntry>) -> Checked {
+        for (id, kept) in entries {
+            let Some(producer) = self.producers.get(id) else {
+                return Err(format!("there is state for producer {id}, which has no batch"));
+            };
+            require_equal!(kept.epoch, producer.epoch, "the epoch of producer {id}");
+            require_equal!(kept.transaction, producer.transaction, "the open transaction of producer {id}");
+            // A producer that has expired starts again without its batches and its coordinator epoch.
+            let batches = Vec::from_iter(kept.batches.iter().map(|it| (it.last_sequence, it.last_offset)));
+            require!(
+                producer.batches.ends_with(&batches),
+                "producer {id} has the wrong last batches {batches:?}"
+            );
+            if kept.coordinator_epoch >= 0 {
+                let kept = Some(kept.coordinator_epoch);
+                require_equal!(kept, producer.coordinator_epoch, "the coordinator epoch of producer {id}");
             }
+        }
+        // The state of a producer without an open transaction may have expired.
+        let mut open = self.producers.iter().filter(|(_, producer)| producer.transaction.is_some());
+        match open.find(|(id, _)| !entries.contains_key(id)) {
+            Some((id, _)) => Err(format!("the list of open transactions lacks that of producer {id}")),
+            None => Ok(()),
         }
     }
 }
 
 fn whole_file(file: FileId, disk: &mut dyn Disk) -> Result<Bytes, String> {
     let length = disk.length(file) as usize;
-    disk.read(file, 0, length).map_err(|error| format!("an index cannot be read: {error:?}"))
+    disk.read(file, 0, length).map_err(|error| format!("a file cannot be read: {error:?}"))
 }
 
 fn number(bytes: &[u8]) -> i64 {
@@ -90,13 +121,17 @@ impl PartitionLog {
         require_equal!(self.batches.infos().len(), batches.len(), "the number of batches");
         self.check_epochs(disk)?;
         self.check_transaction_files(disk)?;
-        // A checkpoint file may be older or newer than a log that this process has loaded.
-        if let (Some(first_dirty), None) = (self.lifecycle.first_dirty, self.lifecycle.first_loaded) {
-            // A log that was moved to another directory keeps the checkpoint, which may then be in its active segment.
-            require!(first_dirty <= end, "the cleaner's checkpoint is past the log end offset {end}");
+        self.check_files(disk)?;
+        let Lifecycle { first_dirty, inherited_first_dirty, .. } = self.lifecycle;
+        if first_dirty != inherited_first_dirty {
+            let highest = Some(self.active.base.max(start));
+            require!(
+                first_dirty <= highest,
+                "the cleaner's checkpoint {first_dirty:?} is in the active segment"
+            );
         }
         if self.has_every_batch() {
-            self.check_producers(&batches, high_watermark)?;
+            self.check_producers(&batches, high_watermark, disk)?;
         }
         Ok(batches)
     }
@@ -129,6 +164,7 @@ impl PartitionLog {
             let batch = self.read_batch(segment, number, disk);
             let batch = batch.map_err(|error| format!("offset {offset} cannot be read: {error:?}"))?;
             require_equal!(*info, BatchInfo::of(&batch.header), "the batch at offset {offset}");
+            require!(base <= offset, "the batch at offset {offset} is in segment {base}");
             batches.push(batch);
             by_position.insert(size as i64, info);
             size += u64::from(info.size);
@@ -205,20 +241,38 @@ impl PartitionLog {
         Ok(())
     }
 
-    fn check_producers(&self, batches: &[RecordBatch], high_watermark: Offset) -> Checked {
-        let mut replayed = Replayed::default();
-        batches.iter().filter(|batch| batch.header.producer_id >= 0).for_each(|batch| replayed.add(batch));
-        // The state of a producer without an open transaction may have expired.
-        for (id, kept) in self.producers.known() {
-            let Some(producer) = replayed.producers.get(id) else {
-                return Err(format!("there is state for producer {id}, which has no batch"));
-            };
-            require_equal!(kept.epoch, producer.epoch, "the epoch of producer {id}");
-            if let Some(last) = kept.batches.back() {
-                let last = Some((last.last_sequence, last.last_offset));
-                require_equal!(last, producer.last, "the last sequence number and offset of producer {id}");
-            }
+    /// Compares the producer snapshot at an offset with the batches below that offset.
+    fn check_snapshot(&self, offset: Offset, replayed: &Replayed, disk: &mut dyn Disk) -> Checked {
+        // A power failure may have damaged a snapshot of an earlier process.
+        if Some(offset) <= self.lifecycle.first_loaded || self.rules.rolled_producers.is_ahead() {
+            return Ok(());
         }
+        let file = disk.open(&segment::path(&self.directory, offset, producer_state::SUFFIX), false);
+        let file = file.map_err(|error| format!("producer snapshot {offset} cannot be opened: {error:?}"))?;
+        let entries = producer_state::decode(&whole_file(file, disk)?);
+        let entries = entries.ok_or_else(|| format!("producer snapshot {offset} is corrupt"))?;
+        replayed
+            .check_entries(&entries)
+            .map_err(|difference| format!("in producer snapshot {offset}, {difference}"))
+    }
+
+    fn check_producers(
+        &self,
+        batches: &[RecordBatch],
+        high_watermark: Offset,
+        disk: &mut dyn Disk,
+    ) -> Checked {
+        let mut replayed = Replayed::default();
+        let mut unread = batches.iter().filter(|batch| batch.header.producer_id >= 0).peekable();
+        for snapshot in self.producers.snapshots() {
+            require!(*snapshot <= self.end, "producer snapshot {snapshot} is past the end of the log");
+            while let Some(batch) = unread.next_if(|batch| batch.header.base_offset < *snapshot) {
+                replayed.add(batch);
+            }
+            self.check_snapshot(*snapshot, &replayed, disk)?;
+        }
+        unread.for_each(|batch| replayed.add(batch));
+        replayed.check_entries(self.producers.known())?;
         let open = replayed.producers.iter().filter_map(|(id, it)| Some((*id, it.epoch, it.transaction?)));
         let (kept, open): (Vec<_>, Vec<_>) = (self.open_transactions().collect(), open.collect());
         require_equal!(kept, open, "the list of open transactions");
@@ -243,6 +297,7 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::era::Era;
     use crate::ids::{BrokerId, LeaderEpoch, TopicPartition};
+    use crate::log::producer_state::ProducerStates;
     use crate::log::records;
     use crate::testing::MemoryDisk;
     use crate::time::{Time, Timestamp};
@@ -269,11 +324,17 @@ mod tests {
     #[test]
     fn state_that_does_not_follow_from_the_batches_is_reported() {
         assert_eq!(difference(|_| ()), None);
-        let changes: [(fn(&mut PartitionLog), _); 6] = [
+        assert_eq!(difference(|log| log.inherit_cleaner_checkpoint(Some(Offset(1)))), None);
+        let changes: [(fn(&mut PartitionLog), _); 8] = [
             (|log| log.active.size += 1, "the size of segment 0"),
             (|log| log.active.offset_index.entries -= 1, "the size of the offset index"),
             (|log| log.active.largest_timestamp.timestamp = Timestamp(5), "the largest timestamp"),
             (|log| _ = log.epochs.assign(LeaderEpoch(1), Offset(2)), "the leader epoch cache"),
+            (|log| log.lifecycle.first_dirty = Some(Offset(1)), "the cleaner's checkpoint"),
+            (
+                |log| log.producers = ProducerStates::with_snapshots(vec![Offset(1)]),
+                "the list of producer snapshots",
+            ),
             (|log| log.aborts = Default::default(), "the list of aborted transactions"),
             (|log| log.producers = Default::default(), "the list of open transactions"),
         ];

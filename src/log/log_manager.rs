@@ -68,7 +68,7 @@ pub const META_PROPERTIES: &str = "meta.properties";
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// The suffix of a future log's directory name (KIP-113).
-const FUTURE: &str = "-future";
+pub(super) const FUTURE: &str = "-future";
 
 /// Whether a release writes `log-start-offset-checkpoint`.
 const LOG_START_CHECKPOINT: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
@@ -114,7 +114,7 @@ pub struct Opened {
 /// A broker's log directory.
 #[derive(Clone, Debug)]
 pub struct LogManager {
-    directory: Arc<str>,
+    pub(super) directory: Arc<str>,
     rules: LogRules,
     lifecycle_rules: LifecycleRules,
     log_start_checkpoint: bool,
@@ -122,7 +122,7 @@ pub struct LogManager {
     long_topic_name: LongTopicName,
     deleted_directory: DeletedDirectory,
     /// The directories of deleted logs, each with the time at which it will be removed.
-    deletions: Vec<(Time, String)>,
+    pub(super) deletions: Vec<(Time, String)>,
     /// The delay before a deleted log's directory is removed (`log.segment.delete.delay.ms`).
     delete_delay: Micros,
     /// The future logs (KIP-113) that were found in this log directory at startup. The broker moves them out of this
@@ -186,7 +186,7 @@ impl LogManager {
         Ok(Opened { manager, clean, logs, high_watermarks })
     }
 
-    fn path(&self, name: &str) -> String {
+    pub(super) fn path(&self, name: &str) -> String {
         format!("{}/{name}", self.directory)
     }
 
@@ -281,7 +281,7 @@ impl LogManager {
                 _ => OpenError::Malformed { partition: Some(partition) },
             })?;
             log.lifecycle.rules = self.lifecycle_rules;
-            log.lifecycle.first_dirty = offset(&first_dirty);
+            log.inherit_cleaner_checkpoint(offset(&first_dirty));
             match future_of {
                 Some(_) => self.future_logs.push(log),
                 None => logs.push((partition, log, recovery)),

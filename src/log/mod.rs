@@ -28,6 +28,7 @@ mod client_records;
 pub mod compression;
 pub mod conversion;
 mod deleted_files;
+mod file_invariants;
 mod future;
 pub mod index;
 pub mod inspect;

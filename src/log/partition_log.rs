@@ -159,6 +159,9 @@ pub(super) struct Lifecycle {
     /// The log's first dirty offset, as stored in `cleaner-offset-checkpoint`: the offset at which the last compaction
     /// ended.
     pub first_dirty: Option<Offset>,
+    /// The first dirty offset that the log had when it was opened or moved. Only this value can be past the base offset
+    /// of the active segment, because it belongs to other segments: those before a crash, or before the move.
+    pub inherited_first_dirty: Option<Offset>,
     /// The state of the log cleaner's current pass over this log, if a compaction is in progress.
     pub round: Option<Box<Round>>,
     /// How many times the log cleaner has replaced old segments with a cleaned segment since the log was opened.

@@ -174,6 +174,11 @@ impl ProducerStates {
         &self.producers
     }
 
+    /// Returns the offsets of the snapshot files, oldest first.
+    pub(super) fn snapshots(&self) -> &[Offset] {
+        &self.snapshots
+    }
+
     /// Returns whether the log has no producer state, no producer snapshot and no transaction.
     pub(super) fn is_blank(&self) -> bool {
         self.producers.is_empty() && self.snapshots.is_empty() && self.transactions.is_blank()

@@ -4,6 +4,7 @@
 
 use super::error_response::{refused_read, refused_write};
 use super::{ApiKey, Request, Response};
+use crate::common::share::TopicIdPartition;
 use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 
@@ -17,6 +18,8 @@ pub const BY_PARTITION: &[ApiKey] = &[
     ApiKey::OffsetFetch,
     ApiKey::TxnOffsetCommit,
     ApiKey::Metadata,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
 ];
 
 /// The partitions of one request that get an error.
@@ -85,6 +88,60 @@ impl PartitionErrors {
     }
 }
 
+/// The one partition of a ShareFetch or ShareAcknowledge request that gets an error.
+#[derive(Copy, Clone, Debug)]
+pub struct SharePartitionError {
+    partition: TopicIdPartition,
+    has_acknowledgements: bool,
+    code: ErrorCode,
+}
+
+impl SharePartitionError {
+    /// Returns the error for the first partition with this `number` that a request adds or acknowledges.
+    pub fn of(request: &Request, number: i32, code: ErrorCode) -> Option<SharePartitionError> {
+        let (session, added) = match request {
+            Request::ShareFetch(it) => (&*it.session, it.added.as_slice()),
+            Request::ShareAcknowledge(it) => (it, &[][..]),
+            _ => return None,
+        };
+        let partition = *session.acknowledgements.keys().chain(added).find(|(_, own)| *own == number)?;
+        let has_acknowledgements = session.acknowledgements.contains_key(&partition);
+        Some(SharePartitionError { partition, has_acknowledgements, code })
+    }
+
+    /// Removes the partition's acknowledgements from a request.
+    pub fn remove_from(&self, request: &mut Request) {
+        let session = match request {
+            Request::ShareFetch(it) => &mut *it.session,
+            Request::ShareAcknowledge(it) => it,
+            _ => return,
+        };
+        session.acknowledgements.remove(&self.partition);
+    }
+
+    /// Adds the error to the broker's response. Records that the broker has acquired stay, because they are locked.
+    pub fn add_to(&self, response: &mut Response) {
+        let (session, fetched) = match response {
+            Response::ShareFetch(it) => (&mut *it.session, Some(&mut it.fetched)),
+            Response::ShareAcknowledge(it) => (it, None),
+            _ => return,
+        };
+        if session.error.is_some() {
+            return;
+        }
+        if self.has_acknowledgements {
+            let result = session.results.entry(self.partition).or_insert(Ok(()));
+            *result = result.and(Err(self.code));
+        }
+        if let Some(fetched) = fetched {
+            let result = fetched.entry(self.partition).or_insert(Err(self.code));
+            if result.as_ref().is_ok_and(|records| records.acquired.is_empty()) {
+                *result = Err(self.code);
+            }
+        }
+    }
+}
+
 impl Request {
     /// Returns whether this is a Metadata request whose response may describe a topic.
     ///
@@ -129,7 +186,30 @@ impl Response {
 mod tests {
     use super::*;
     use crate::error::KafkaError;
+    use crate::ids::TopicId;
     use crate::messages::offset_commit::OffsetCommitResponse;
+    use crate::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+
+    #[test]
+    fn only_the_acknowledgements_of_the_refused_share_partition_fail() {
+        let [kept, refused] = [0, 1].map(|number| (TopicId(1), number));
+        let mut request = Request::from(ShareAcknowledgeRequest {
+            group: "g".into(),
+            member: "m".into(),
+            session_epoch: 1,
+            is_renewal: false,
+            acknowledgements: [(kept, Vec::new()), (refused, Vec::new())].into(),
+        });
+        let code = ErrorCode::INVALID_RECORD_STATE;
+        assert!(SharePartitionError::of(&request, 2, code).is_none());
+        let error = SharePartitionError::of(&request, 1, code).unwrap();
+        error.remove_from(&mut request);
+        assert!(SharePartitionError::of(&request, 1, code).is_none());
+        let with = |results| Response::from(ShareAcknowledgeResponse { results, ..Default::default() });
+        let mut response = with([(kept, Ok(()))].into());
+        error.add_to(&mut response);
+        assert_eq!(response, with([(kept, Ok(())), (refused, Err(code))].into()));
+    }
 
     #[test]
     fn a_refused_partition_keeps_its_place_in_the_response() {

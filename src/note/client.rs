@@ -267,7 +267,7 @@ notes! {
             /// The error.
             error: crate::error::ErrorCode,
         },
-        /// A share consumer stops, because it cannot join its group.
+        /// A share consumer stops, because it cannot join its group or a fetch has an error that it does not retry.
         ShareConsumerFailed {
             /// The error.
             error: crate::error::ErrorCode,

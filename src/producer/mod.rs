@@ -385,11 +385,20 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         if let Some(error) = self.refuses_send().or_else(|| self.fatal_denial().map(ClientError::Because)) {
-            let may_have_been_appended = false;
-            env.push(Effect::Deliver(Delivery::Failed { send, partition, error, may_have_been_appended }));
-            return;
+            let is_buffered = self.buffers_thrown_send(env);
+            env.push(Effect::Deliver(Delivery::Failed {
+                send,
+                partition,
+                error,
+                may_have_been_appended: is_buffered,
+            }));
+            if !is_buffered {
+                return;
+            }
+            self.sends.on_thrown(send);
+        } else {
+            self.add_to_transaction(partition);
         }
-        self.add_to_transaction(partition);
         let before = self.accumulator.last_batch(partition, &records[0], timestamp).has_room;
         let is_one_record = records.len() == 1;
         let size = self.accumulator.gather(send, partition, records, (env.now, timestamp));

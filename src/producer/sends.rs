@@ -6,13 +6,15 @@ use super::batches::{Part, ProducerBatch};
 use crate::command::{ClientError, Delivery, SendId};
 use crate::ids::{BrokerId, Offset};
 use crate::node::{Effect, Env};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Tracks the `send()` calls that are partly complete. One simulated call can put records into several batches, and is
 /// complete only when all of those batches are.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sends {
     unfinished: BTreeMap<SendId, Unfinished>,
+    /// The calls that have thrown after they had buffered their records.
+    thrown: BTreeSet<SendId>,
 }
 
 /// The partial result of a `send()` call whose records are in several batches. It is kept until all of those batches
@@ -27,6 +29,11 @@ struct Unfinished {
 }
 
 impl Sends {
+    /// Notes that the application already has an exception as the result of a call, and gets no second result.
+    pub(super) fn on_thrown(&mut self, send: SendId) {
+        self.thrown.insert(send);
+    }
+
     /// Reports a batch's result to the `send()` calls whose records are in the batch. `outcome` is either an error, or
     /// the batch's base offset and the broker that acknowledged the batch.
     pub(super) fn finish(
@@ -36,6 +43,9 @@ impl Sends {
         env: &mut Env<'_>,
     ) {
         for part in batch.parts() {
+            if self.thrown.contains(&part.send) {
+                continue;
+            }
             let at = |offset: Offset| offset + i64::from(part.first);
             let outcome = outcome.map(|(offset, broker)| (offset.map(at), broker));
             self.finish_part(part, batch, outcome, env);

@@ -56,11 +56,24 @@ impl QuorumController {
         }
         require!(!state.has_leader() || isr.contains(leader), "the leader of {partition} is not in the ISR");
         require!(elr.iter().all(|broker| !isr.contains(broker)), "the ELR of {partition} overlaps its ISR");
+        let can_lead = |broker: &&BrokerId| {
+            replicas.contains(broker)
+                && self.state.is_active(**broker)
+                && self.is_replica_directory_online(state, **broker)
+        };
+        if let Some(broker) = if isr.is_empty() { elr } else { isr }.iter().find(can_lead) {
+            require!(
+                state.has_leader(),
+                "{partition} has no leader, although broker {broker} can be elected"
+            );
+        }
+        let is_fenced = |broker: &&BrokerId| self.state.brokers.get(broker).is_none_or(|it| it.fenced);
+        if let Some(broker) = isr.iter().filter(|_| isr.len() > 1).find(is_fenced) {
+            return Err(format!("broker {broker} is fenced, but is in the ISR of {partition}"));
+        }
         if !directories.is_empty() {
             require_equal!(directories.len(), replicas.len(), "the number of log directories of {partition}");
         }
-        let is_remembered = state.has_leader() || !isr.is_empty() || !state.last_known_elr.is_empty();
-        require!(is_remembered, "{partition} has neither an ISR nor a last known leader");
         Ok(())
     }
 }

@@ -147,7 +147,28 @@ impl<'a> PartitionChange<'a> {
             record.leader_recovery_state = Some(self.recovery);
         }
         let nothing = PartitionChangeRecord { topic_id, partition_id, ..PartitionChangeRecord::default() };
-        (record != nothing).then_some(record)
+        if record == nothing {
+            return None;
+        }
+        self.assert_valid(&self.now.merge(&record), of);
+        Some(record)
+    }
+
+    /// Asserts the rules of KIP-966 for the partition's state after this change.
+    fn assert_valid(&self, next: &PartitionRegistration, of: &ElectionContext<'_>) {
+        assert!(
+            of.elr || !next.isr.is_empty() || self.now.isr.is_empty(),
+            "without ELR, the ISR cannot become empty"
+        );
+        assert!(
+            next.leader == self.now.leader || next.leader_epoch > self.now.leader_epoch,
+            "a new leader needs a new epoch"
+        );
+        for replica in &next.elr {
+            assert!(!next.isr.contains(replica), "broker {replica} is in both the ISR and the ELR");
+            let was_complete = self.now.isr.contains(replica) || self.now.elr.contains(replica);
+            assert!(was_complete, "broker {replica} becomes eligible, although it was not in sync");
+        }
     }
 
     fn complete_reassignment(&mut self, of: &ElectionContext<'_>) {

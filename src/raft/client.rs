@@ -185,7 +185,7 @@ impl RaftClient {
             directory: DirectoryId::default(),
             supports_directory_ids: ApiKey::AddRaftVoter.newest_version(era.release).is_some(),
             pending_requests,
-            voters: Voters::new(if config.has_dynamic_voters() { Vec::new() } else { config.voters.clone() }),
+            voters: Voters::of(&config),
             voter_change: None,
             next_to_deliver: Offset::ZERO,
             last_delivered: None,
@@ -290,8 +290,9 @@ impl RaftClient {
             Start::Follows => {
                 Role::Follower { until: env.now + self.config.fetch_timeout, has_fetched: false }
             }
-            _ if !self.is_voter() => Role::Unattached { until: Time::NEVER },
+            // A leader that has removed itself from the voters resigns too (`QuorumState.initialize`).
             Start::WasLeader => Role::Resigned { until, unheard: self.others(), successors: Vec::new() },
+            _ if !self.is_voter() => Role::Unattached { until: Time::NEVER },
             Start::WasCandidate => Role::Candidate(self.campaign(until)),
             Start::Waits => Role::Unattached { until },
         };

@@ -1,7 +1,10 @@
 //! Compares a Raft client's state with its log and its `quorum-state` file.
 
 use super::client::RaftClient;
+use super::metadata_log::MetadataLog;
 use super::quorum_state::{Election, Role};
+use super::{snapshot, voters};
+use crate::collections::Collect;
 use crate::disk::Disk;
 use crate::ids::Offset;
 use crate::invariant::{Checked, require, require_equal};
@@ -29,8 +32,30 @@ impl RaftClient {
                 "the vote"
             );
         }
+        require!(high_watermark <= log.end().offset, "the high watermark is past the end of the log");
+        require!(self.next_to_deliver <= log.end().offset, "the owner has records that are not in the log");
+        let start = log.log().start_offset();
+        let is_covered = start == Offset::ZERO || log.latest_snapshot().is_some_and(|id| id.offset >= start);
+        require!(is_covered, "no snapshot has the records below offset {start}");
+        log.check_snapshot_files(disk)?;
+        if self.voters.can_change()
+            && let Some(stored) = self.read_voters(disk)
+        {
+            require_equal!(self.voters.now(), stored.now(), "the voter set");
+        }
         let is_leader = matches!(self.role, Role::Leader(_));
         require!(!is_leader || self.election.leader == Some(self.own), "the leader has elected another node");
+        Ok(())
+    }
+}
+
+impl MetadataLog {
+    fn check_snapshot_files(&self, disk: &mut dyn Disk) -> Checked {
+        let names =
+            disk.list(self.directory()).map_err(|error| format!("the files cannot be listed: {error:?}"))?;
+        let bootstrap = voters::bootstrap_snapshot_name();
+        let stored = names.iter().filter(|name| **name != bootstrap).filter_map(|name| snapshot::parse(name));
+        require_equal!(self.snapshots, stored.collect_set(), "the list of snapshots");
         Ok(())
     }
 }

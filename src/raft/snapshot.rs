@@ -43,7 +43,7 @@ pub(super) fn file_name(id: OffsetAndEpoch) -> String {
 }
 
 /// Parses the snapshot id from a file name. Returns `None` unless it is the name of a complete snapshot.
-fn parse(name: &str) -> Option<OffsetAndEpoch> {
+pub(super) fn parse(name: &str) -> Option<OffsetAndEpoch> {
     let (offset, epoch) = name.strip_suffix(SUFFIX)?.split_once('-')?;
     let is_written_so = offset.len() == 20 && epoch.len() == 10;
     let id = OffsetAndEpoch { offset: Offset(offset.parse().ok()?), epoch: LeaderEpoch(epoch.parse().ok()?) };

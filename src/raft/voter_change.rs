@@ -12,10 +12,11 @@ use super::Voter;
 use super::client::{RaftClient, RaftFailure};
 use super::control_record::ControlRecord;
 use super::quorum_state::Role;
-use super::voters::to_record;
+use super::voters::{Voters, to_record};
 use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::command::{OperatorError, refuse};
+use crate::disk::Disk;
 use crate::error::KafkaError;
 use crate::ids::Offset;
 use crate::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
@@ -60,29 +61,37 @@ fn names(voters: &[Voter]) -> String {
 }
 
 impl RaftClient {
-    /// Loads the voter set from the bootstrap snapshot, the latest snapshot and the log, in that order.
+    /// Loads the voter set when the process starts.
     pub(super) fn load_voters(&mut self, env: &mut Env<'_>) {
-        let Some(log) = &self.log else { return };
-        let disk = &mut *env.disk;
+        match self.read_voters(&mut *env.disk) {
+            Some(voters) => self.voters = voters,
+            None => self.fail(RaftFailure::Disk),
+        }
+    }
+
+    /// Reads the voter set from the bootstrap snapshot, the latest snapshot and the log, in that order. Returns `None`
+    /// if a snapshot cannot be read.
+    pub(super) fn read_voters(&self, disk: &mut dyn Disk) -> Option<Voters> {
+        let log = self.log.as_ref()?;
+        let mut voters = Voters::of(&self.config);
         let snapshot = log.latest_snapshot().map(|id| log.read_snapshot(id, disk));
-        let first = log.read_initial_voters(disk);
-        let (Ok(first), Ok(snapshot)) = (first, snapshot.transpose()) else {
-            return self.fail(RaftFailure::Disk);
-        };
+        let first = log.read_initial_voters(disk).ok()?;
+        let snapshot = snapshot.transpose().ok()?;
         if let Some(first) = first {
-            self.voters.apply_batch(Offset::NONE, &first);
+            voters.apply_batch(Offset::NONE, &first);
         }
         if let (Some(id), Some(batches)) = (log.latest_snapshot(), snapshot.flatten()) {
-            self.voters.apply_batch(Offset(id.offset.0 - 1), &batches[0]);
+            voters.apply_batch(Offset(id.offset.0 - 1), &batches[0]);
         }
         for control in
             log.log().batches_from(log.log().start_offset()).iter().filter(|batch| batch.is_control)
         {
             let Ok(batches) = log.read(control.base_offset, control.last_offset + 1, disk) else { break };
             for batch in &batches {
-                self.voters.apply_batch(batch.header.base_offset, batch);
+                voters.apply_batch(batch.header.base_offset, batch);
             }
         }
+        Some(voters)
     }
 
     /// Returns an error if the leader cannot start a voter change now.

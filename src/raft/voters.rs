@@ -10,8 +10,8 @@
 //! | `meta.properties`                                | the directory id, generated when the disk is formatted   |
 //! | `__cluster_metadata-0/0…0-0000000000.checkpoint` | the initial voters, on the disk of an initial voter only |
 
-use super::Voter;
 use super::control_record::{self as control, ControlRecord, KRaftVersionRecord, VotersRecord};
+use super::{QuorumConfig, Voter};
 use crate::disk::{Disk, DiskError, Extent};
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset};
 use crate::log::batch::RecordBatch;
@@ -40,6 +40,11 @@ impl Voters {
     /// dynamic quorum.
     pub fn new(fixed: Vec<Voter>) -> Voters {
         Voters { fixed, changes: Vec::new() }
+    }
+
+    /// Creates the history of a node that has not read its metadata log yet.
+    pub(super) fn of(config: &QuorumConfig) -> Voters {
+        Voters::new(if config.has_dynamic_voters() { Vec::new() } else { config.voters.clone() })
     }
 
     /// Returns the latest voter set.

@@ -124,6 +124,7 @@ fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), E
         Request::AlterShareGroupOffsets(it) => group(Read, &it.group),
         Request::DeleteShareGroupOffsets(it) => group(Delete, &it.group),
 
+        // TwoPhaseCommit is needed only in version 6, which is unstable in every release, and therefore not offered.
         Request::InitProducerId(it) => match &it.transactional_id {
             Some(id) => transaction(Write, id),
             None if !access.era.rules.idempotent_write.needs_own_acl()

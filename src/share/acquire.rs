@@ -5,6 +5,7 @@
 //!    strict or the run is *suspect*: one of its records has had half of its delivery attempts.
 //! 3. It takes new records, up to the end of a record batch.
 
+use super::changes::{Change, PartitionChange};
 use super::partition::{Context, InFlight, Run, SharePartition};
 use crate::common::share::{RecordState, StateCause};
 use crate::messages::share_fetch::{AcquiredRecords, FetchLimits};
@@ -62,9 +63,31 @@ impl SharePartition {
                 if is_below { first.start } else { first.start.max(self.start) }
             }),
         };
+        let starts_in_gap = self.unread_from.is_some_and(|unread| unread <= read.from)
+            && self.run_at_or_before(read.from).is_none_or(|run| run.end <= read.from);
         let mut fetch = Fetch { member, limits, batches: &read.batches, left, acquired: Vec::new() };
         if left > 0 && from < until && last.end > self.start {
+            let earlier = context.changes.len();
             self.acquire_between(from..until, first.start, &mut fetch, context);
+            assert_delivered(
+                context.changes[earlier..].iter().filter_map(locked_by),
+                &fetch.acquired,
+                limits,
+            );
+        }
+        // Every later fetch repeats a read that starts in a removed gap and yields nothing. And the start offset never
+        // passes such a gap, so the locks run out.
+        let is_repeated = fetch.left > 0 && fetch.acquired.is_empty();
+        let holds_start = read.from <= self.start && (is_repeated || !fetch.acquired.is_empty());
+        let is_stuck = starts_in_gap && read.from < first.start && (is_repeated || holds_start);
+        if is_stuck && context.env.decide(context.rules.removed_gap, |rule| rule.is_skipped()) {
+            if is_repeated {
+                self.unread_from = Some(last.end).filter(|unread| *unread < self.end);
+            }
+            if holds_start && let Some(next) = self.runs.keys().next() {
+                self.set_start(self.start.max(*next), context);
+            }
+            self.advance_start(context);
         }
         for offsets in &read.aborted {
             self.archive(offsets.clone(), RecordState::Acquired, StateCause::Aborted, context);
@@ -211,6 +234,33 @@ impl SharePartition {
     }
 }
 
+/// Returns the records that a change has locked for a member.
+fn locked_by(change: &Change) -> Option<AcquiredRecords> {
+    let Change::Led(_, _, PartitionChange::Records { batch, cause: StateCause::Fetched, .. }) = change else {
+        return None;
+    };
+    Some(AcquiredRecords { offsets: batch.offsets.clone(), count: batch.count })
+}
+
+/// Asserts that a fetch returns exactly the records that it has locked (KIP-932), and keeps a strict limit (KIP-1206).
+/// A record that is locked but not returned would use up its deliveries, and be archived unread.
+fn assert_delivered(
+    locked: impl Iterator<Item = AcquiredRecords>,
+    returned: &[AcquiredRecords],
+    limits: FetchLimits,
+) {
+    let each_offset = |AcquiredRecords { offsets, count }| offsets.map(move |offset| (offset, count));
+    let returned = returned.iter().cloned().flat_map(each_offset);
+    assert!(
+        locked.flat_map(each_offset).eq(returned.clone()),
+        "a share fetch must return the records that it locks"
+    );
+    assert!(
+        !limits.is_strict || returned.count() as i64 <= i64::from(limits.max_records),
+        "a share fetch must keep its strict record limit"
+    );
+}
+
 /// Returns the parts of acquired records that are in none of the sorted ranges.
 fn without(acquired: AcquiredRecords, ranges: &[Range<i64>]) -> Vec<AcquiredRecords> {
     let AcquiredRecords { offsets: Range { mut start, end }, count } = acquired;
@@ -221,4 +271,34 @@ fn without(acquired: AcquiredRecords, ranges: &[Range<i64>]) -> Vec<AcquiredReco
         start = start.max(range.end);
     }
     parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Checks a fetch that locks offsets 0 to 3, and returns those below `end` in two parts.
+    fn deliver(end: i64, max_records: i32, is_strict: bool) {
+        let records = |offsets| AcquiredRecords { offsets, count: 1 };
+        let limits = FetchLimits { max_records, is_strict, ..FetchLimits::default() };
+        assert_delivered([records(0..4)].into_iter(), &[records(0..2), records(2..end)], limits);
+    }
+
+    #[test]
+    fn a_fetch_may_reach_a_strict_limit_and_exceed_another() {
+        deliver(4, 4, true);
+        deliver(4, 3, false);
+    }
+
+    #[test]
+    #[should_panic(expected = "the records that it locks")]
+    fn a_locked_record_must_be_returned() {
+        deliver(3, 4, true);
+    }
+
+    #[test]
+    #[should_panic(expected = "strict record limit")]
+    fn a_strict_limit_must_be_kept() {
+        deliver(4, 3, true);
+    }
 }

@@ -26,16 +26,16 @@ use std::sync::Arc;
 
 /// The state of a share-partition at one offset of the log.
 #[derive(Clone, Debug)]
-struct Stored {
+pub(super) struct Stored {
     /// The latest snapshot, with the later updates merged into it.
-    snapshot: Snapshot,
+    pub snapshot: Snapshot,
     /// The number of updates that count towards the next snapshot.
     updates: u32,
     /// The highest leader epoch in any record. An initialization does not lower it.
     fence: LeaderEpoch,
 }
 
-type States = BTreeMap<SharePartitionKey, Stored>;
+pub(super) type States = BTreeMap<SharePartitionKey, Stored>;
 
 /// A record that is not committed yet, with the call that has caused it.
 type Uncommitted = (SharePartitionKey, Record, Option<StateCall>);
@@ -45,9 +45,9 @@ pub(crate) type CallId = (u64, usize);
 
 /// The state of one loaded partition of `__share_group_state`.
 #[derive(Clone, Default, Debug)]
-struct Shard {
-    newest: States,
-    committed: States,
+pub(super) struct Shard {
+    pub newest: States,
+    pub committed: States,
     /// The offset of the batch with the latest committed snapshot of each share-partition.
     snapshots: BTreeMap<SharePartitionKey, Offset>,
     /// The offset of the last batch with a snapshot or a tombstone.
@@ -57,18 +57,18 @@ struct Shard {
 /// The share coordinator of one broker.
 #[derive(Clone, Debug)]
 pub struct ShareCoordinator {
-    config: Arc<BrokerConfig>,
+    pub(super) config: Arc<BrokerConfig>,
     era: Arc<Era>,
     /// The number of partitions of `__share_group_state`.
     pub(crate) partitions: i32,
     pub(crate) owned: OwnedPartitions<()>,
     pub(crate) runtime: Runtime<Uncommitted, (CallId, Option<StoredState>)>,
-    shards: BTreeMap<i32, Arc<Shard>>,
+    pub(super) shards: BTreeMap<i32, Arc<Shard>>,
     /// The calls that have completed.
     pub(crate) results: Vec<(CallId, StateResult)>,
 }
 
-fn replay(states: &mut States, key: &SharePartitionKey, record: &Record, per_snapshot: u32) {
+pub(super) fn replay(states: &mut States, key: &SharePartitionKey, record: &Record, per_snapshot: u32) {
     let before = states.remove(key);
     let (updates, fence) = before.as_ref().map_or((0, LeaderEpoch(0)), |it| (it.updates, it.fence));
     let (snapshot, updates) = match record {
@@ -91,7 +91,7 @@ fn merged(state: &StoredState, update: &StoredState) -> StoredState {
     StoredState { state_epoch: state.state_epoch, start, batches, ..*update }
 }
 
-fn records_in(batch: &RecordBatch) -> Result<Vec<Uncommitted>, Malformed> {
+pub(super) fn records_in(batch: &RecordBatch) -> Result<Vec<Uncommitted>, Malformed> {
     let read = |record: Result<crate::log::records::Record, _>| {
         let record = record.map_err(|_| Malformed)?;
         Record::read(&record.key.ok_or(Malformed)?, record.value.as_ref())

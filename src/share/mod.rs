@@ -33,6 +33,7 @@ mod acknowledge;
 mod acquire;
 mod changes;
 mod coordinator;
+mod invariants;
 mod partition;
 pub mod records;
 

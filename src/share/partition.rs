@@ -78,7 +78,7 @@ pub struct SharePartition {
     /// on, they have not been fetched again. It is `None` once the end has moved.
     pub(super) unread_from: Option<i64>,
     /// The first offset that a fetch can acquire, and the time at which the next lock expires.
-    next: (i64, Time),
+    pub(super) next: (i64, Time),
 }
 
 impl SharePartition {

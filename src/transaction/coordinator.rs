@@ -84,6 +84,9 @@ pub struct TransactionCoordinator {
     writes: WriteQueue<Pending>,
     /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
     failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
+    /// The transactional ids whose last append has failed. Its record may be in the log, although it is not in the
+    /// cache.
+    pub(super) unconfirmed: BTreeSet<Name>,
     /// The InitProducerId requests that are waiting for the broker to allocate a new producer id. Each key is a number
     /// that matches the result of the allocation to its request.
     pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
@@ -106,6 +109,7 @@ impl TransactionCoordinator {
             markers: Markers::default(),
             writes: WriteQueue::new(),
             failed_completions: Vec::new(),
+            unconfirmed: BTreeSet::new(),
             awaiting_producer_id: BTreeMap::new(),
             timers: Timers::default(),
             to_fence: BTreeSet::new(),
@@ -254,6 +258,11 @@ impl TransactionCoordinator {
         };
         let Some(metadata) = self.ids.get_mut(&id) else { return };
         metadata.pending = None;
+        if stored.is_ok() {
+            self.unconfirmed.remove(&id);
+        } else {
+            self.unconfirmed.insert(id.clone());
+        }
         match (stored, next) {
             (Ok(_), None) => {
                 self.ids.remove(&id);

@@ -150,6 +150,7 @@ impl TransactionCoordinator {
             self.ids.keys().filter(|id| partition_for(id, partitions) == partition).cloned().collect();
         for id in &gone {
             self.markers.remove(id);
+            self.unconfirmed.remove(id);
             self.ids.remove(id);
         }
         gone

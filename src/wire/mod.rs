@@ -22,6 +22,7 @@ mod decode;
 mod encode;
 #[cfg(any(test, feature = "wire-fuzzing"))]
 pub mod fuzzing;
+pub mod peer;
 mod schema;
 pub mod secrets;
 mod translator;

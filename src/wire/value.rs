@@ -14,7 +14,7 @@ macro_rules! fields {
 
 /// The value of a field.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Value {
+pub enum Value {
     /// Null. In a response, a field that cannot be null is written with its default instead.
     Null,
     /// An integer of any width, or a boolean as 0 or 1.
@@ -37,7 +37,7 @@ pub(crate) enum Value {
 ///
 /// The methods that read a field panic if the schema has no field of that name and type.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Struct(pub Vec<(&'static str, Value)>);
+pub struct Struct(pub Vec<(&'static str, Value)>);
 
 /// Defines a method that reads a field of an integer type.
 macro_rules! integer_getters {

@@ -30,6 +30,7 @@ PROFILES = {
     "quorum": ["quorum", "everything"],
     "group": ["groups", "transactions", "share"],
     "transaction": ["transactions"],
+    "share": ["share"],
 }
 RELEASES = ["4.4", "3.9"]
 SURVEY_SECONDS = 4
@@ -83,9 +84,19 @@ def plant(directory: Path, sets: list[tuple[int, int]]) -> None:
             own = {number: site for number, site in chosen.items() if site.file == file}
             module = b"mod mutant;\n" if file == "src/lib.rs" else b""
             write_if_changed(directory / file, rewritten((ROOT / file).read_bytes(), own) + module)
+    # An earlier copy may have source files that have since been moved.
+    for copy in [*directory.glob("src/**/*.rs"), *directory.glob("*/src/**/*.rs")]:
+        if copy != directory / "src/mutant.rs" and not (ROOT / copy.relative_to(directory)).exists():
+            copy.unlink()
     write_if_changed(directory / "src/mutant.rs", Path(__file__).with_name("switch.rs").read_bytes())
     mutants.sort(key=lambda mutant: mutant.number)
     (directory / LIST).write_text(json.dumps([asdict(mutant) for mutant in mutants], indent=1))
+
+
+def processor_seconds(pid: int) -> float:
+    """Returns the processor time that a process has used. Other work on the machine does not count."""
+    times = Path(f"/proc/{pid}/stat").read_text().split()[13:15]
+    return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
 
 
 class Search:
@@ -104,8 +115,7 @@ class Search:
     def watch(self, limit: int) -> None:
         while self.process.poll() is None:
             with contextlib.suppress(OSError):
-                times = Path(f"/proc/{self.process.pid}/stat").read_text().split()[13:15]
-                self.seconds = sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
+                self.seconds = processor_seconds(self.process.pid)
             if self.seconds >= limit:
                 self.process.kill()
             time.sleep(0.05)
@@ -172,10 +182,13 @@ def expose(program: Path, mutant: Mutant, search: tuple[str, str], seconds: int)
 def measure(directory: Path, selected: list[int], seconds: int, jobs: int) -> None:
     """Prints a row for each selected mutation. A number below 1000 selects a whole set."""
     program = directory / PROGRAM
+    # A build for coverage.py would otherwise leave a file of counters in the working directory.
+    os.environ["LLVM_PROFILE_FILE"] = os.devnull
     mutants = [Mutant(**mutant) for mutant in json.loads((directory / LIST).read_text())]
     mutants = [it for it in mutants if not selected or it.number in selected or it.number // 1000 in selected]
     searches = sorted({search for mutant in mutants for search in searches_of(mutant.area)})
-    table = csv.DictWriter(sys.stdout, [field.name for field in (*fields(Mutant), *fields(Result))], delimiter="\t")
+    columns = [field.name for field in (*fields(Mutant), *fields(Result))]
+    table = csv.DictWriter(sys.stdout, columns, delimiter="\t", lineterminator="\n")
     table.writeheader()
     exposed = 0
     with ThreadPoolExecutor(jobs) as pool:

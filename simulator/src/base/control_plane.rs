@@ -38,10 +38,25 @@ pub trait ControlPlane {
     fn eligible(&self, _: TopicPartition) -> &[BrokerId] {
         &[]
     }
+    /// Returns the broker that is elected if there is neither an ISR nor an eligible leader replica (KIP-966).
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    fn last_known_leader(&self, _: TopicPartition) -> Option<BrokerId> {
+        None
+    }
     /// Returns the replicas that a reassignment is adding to a partition, or `None` if the partition is not being
     /// reassigned.
     fn adding(&self, _: TopicPartition) -> Option<Vec<BrokerId>> {
         None
+    }
+    /// Returns whether a reassignment is both adding and removing one replica. With KRaft, that happens if a second
+    /// reassignment reverses the first one, and it may then never complete.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    fn is_reversed(&self, _: TopicPartition) -> bool {
+        false
     }
     /// Returns whether any partition is being reassigned.
     fn is_moving(&self) -> bool;
@@ -161,6 +176,7 @@ struct Partition {
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
     elr: Vec<BrokerId>,
+    last_known_leader: Option<BrokerId>,
     recovery: LeaderRecoveryState,
 }
 
@@ -276,7 +292,17 @@ impl Agreed {
             let state = PartitionState { leader, leader_epoch, isr, controller_epoch };
             let (replicas, adding) = (now.replicas.clone(), now.adding.clone());
             let (removing, elr) = (now.removing.clone(), now.elr.clone());
-            Partition { state, version, replicas, adding, removing, elr, recovery: now.recovery }
+            let last_known_leader = now.last_known_elr.first().copied();
+            Partition {
+                state,
+                version,
+                replicas,
+                adding,
+                removing,
+                elr,
+                last_known_leader,
+                recovery: now.recovery,
+            }
         });
         let [old_replicas, new_replicas] = [&before, &now].map(|one| one.as_ref().map(|one| &one.replicas));
         self.assignments_version += u64::from(old_replicas != new_replicas);
@@ -310,9 +336,18 @@ impl ControlPlane for Agreed {
     fn eligible(&self, partition: TopicPartition) -> &[BrokerId] {
         self.partitions.get(&partition).map_or(&[], |known| &known.elr)
     }
+    fn last_known_leader(&self, partition: TopicPartition) -> Option<BrokerId> {
+        let known = self.partitions.get(&partition)?;
+        known.last_known_leader.filter(|broker| known.replicas.contains(broker))
+    }
     fn adding(&self, partition: TopicPartition) -> Option<Vec<BrokerId>> {
         let known = self.partitions.get(&partition)?;
         (!known.adding.is_empty() || !known.removing.is_empty()).then(|| known.adding.clone())
+    }
+    fn is_reversed(&self, partition: TopicPartition) -> bool {
+        self.partitions
+            .get(&partition)
+            .is_some_and(|known| known.adding.iter().any(|it| known.removing.contains(it)))
     }
     fn is_moving(&self) -> bool {
         self.partitions.values().any(|known| !known.adding.is_empty() || !known.removing.is_empty())

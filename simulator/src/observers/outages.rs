@@ -29,8 +29,9 @@ mod elections;
 mod errors;
 mod readers;
 
+pub use errors::coordinator_partition;
 #[cfg(feature = "cli")]
-pub use errors::{coordinator_partition, replication_setting};
+pub use errors::replication_setting;
 pub use readers::Unread;
 
 use crate::base::facts::LifeEvent;

@@ -24,7 +24,7 @@ pub mod verbs;
 
 #[cfg(feature = "cli")]
 pub use check::deployments::client_settings;
-pub use check::{eras, given, names, order, settings, validate};
+pub use check::{eras, given, names, order, settings, several, validate};
 pub use grammar::{cluster, file, groups, own_assignor, step, words};
 pub use output::{
     compare, course, deciding_rule, find, matrix, matrix_data, range, reference, report, sweep, what_if,

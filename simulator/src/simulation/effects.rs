@@ -10,6 +10,7 @@ use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::net::connection::Direction;
 use crate::engine::net::rules::Verdict;
 use crate::engine::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied, SYSTEM_CONNECT_TIMEOUT};
+use crate::observers::checkers::exchanges::Exchange;
 use crate::observers::timeline::TimelineContext;
 use crate::observers::trace::recorder::Known;
 use crate::simulation::World;
@@ -162,6 +163,8 @@ impl World {
                 "{node} sends an empty response to {to:?}, which expects a response"
             );
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
+            let exchange = Exchange { client: opener, server: node, reply_to: to };
+            self.checks.on_response(id, exchange, &response, &self.nodes);
             if !self.request_faults.is_idle() {
                 self.before_response(to.connection, &mut response);
             }

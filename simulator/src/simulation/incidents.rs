@@ -29,6 +29,7 @@ pub enum What {
     Started,
     Added,
     Killed,
+    LostPower,
     /// The instance has received SIGTERM.
     Terminated,
     /// The instance was killed, because it had not exited in time after SIGTERM.
@@ -44,6 +45,8 @@ pub enum What {
         api: ApiKey,
         error: ErrorCode,
         is_executed: bool,
+        /// Whether only some partitions of a request get the error.
+        is_partial: bool,
     },
     Evicted {
         group: Arc<str>,
@@ -71,7 +74,10 @@ pub enum What {
 impl What {
     /// Returns whether the process of an instance has ended.
     pub fn is_ending(&self) -> bool {
-        matches!(self, What::Killed | What::KilledAfterGrace | What::Stopped(_) | What::Exited(_))
+        matches!(
+            self,
+            What::Killed | What::LostPower | What::KilledAfterGrace | What::Stopped(_) | What::Exited(_)
+        )
     }
 }
 
@@ -84,6 +90,7 @@ impl Incident {
             What::Started => format!("{who} starts"),
             What::Added => format!("{who} is added"),
             What::Killed => format!("{who} is KILLED"),
+            What::LostPower => format!("{who} LOSES POWER"),
             What::Terminated => format!("{who} receives SIGTERM"),
             What::KilledAfterGrace => format!("{who} is KILLED, because it has not exited after SIGTERM"),
             What::Paused => format!("{who} is PAUSED"),
@@ -91,8 +98,9 @@ impl Incident {
             What::Stopped(exit) => format!("{who} stops with {exit}"),
             What::Exited(exit) if exit.is_success() => format!("{who} exits with {exit}"),
             What::Exited(exit) => format!("{who} EXITS with {exit}"),
-            What::Refused { api, error, is_executed } => format!(
-                "Trial injects {error} for {api} requests, which {how}",
+            What::Refused { api, error, is_executed, is_partial } => format!(
+                "Trial injects {error} for {part}{api} requests, which {how}",
+                part = if *is_partial { "one partition of " } else { "" },
                 api = api.name_in(era),
                 error = error.name(era),
                 how = if *is_executed { "the broker still executes" } else { "the broker does not execute" }

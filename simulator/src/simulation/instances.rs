@@ -123,6 +123,9 @@ pub enum InstanceFault {
     Kill {
         down_for: Micros,
     },
+    PowerOff {
+        down_for: Micros,
+    },
     Stop {
         down_for: Micros,
     },
@@ -278,7 +281,7 @@ impl Instances {
         }
         self.aimed.push_back((id, fault, moment));
         Some(match (fault, moment.side) {
-            (InstanceFault::Kill { .. }, Side::Request) => Verdict::Lose,
+            (InstanceFault::Kill { .. } | InstanceFault::PowerOff { .. }, Side::Request) => Verdict::Lose,
             (InstanceFault::Pause { span, .. }, Side::Request) => Verdict::Late(span),
             _ => Verdict::Send,
         })
@@ -316,6 +319,7 @@ impl World {
     pub(crate) fn hit_instance(&mut self, mut id: InstanceId, fault: InstanceFault, moment: Option<Moment>) {
         match fault {
             InstanceFault::Kill { .. } => self.on_instance(id, What::Killed, moment),
+            InstanceFault::PowerOff { .. } => self.on_instance(id, What::LostPower, moment),
             InstanceFault::Stop { .. } => self.on_instance(id, What::Terminated, moment),
             InstanceFault::Pause { expires, .. } => {
                 self.on_instance(id, What::Paused, moment);

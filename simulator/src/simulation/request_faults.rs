@@ -16,7 +16,7 @@ use crate::engine::net::rules::{Effects, Verdict};
 use kafka::command::NodeCommand;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};
-use kafka::messages::partition_errors::PartitionErrors;
+use kafka::messages::partition_errors::{PartitionErrors, SharePartitionError};
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::ReplyTo;
@@ -150,6 +150,7 @@ enum Planned {
     Replaced(Box<Response>),
     /// Some partitions of the response get an error.
     Partly(PartitionErrors),
+    OfSharePartition(SharePartitionError),
     /// The topics of a Metadata response get an error, or only their partitions with this number.
     WithoutTopics(ErrorCode, Option<i32>),
     /// A fault may be aimed after the request.
@@ -405,6 +406,12 @@ impl World {
                 let plan = Planned::WithoutTopics(error, partition);
                 return request.asks_for_topics().then_some(Refusal { error, is_executed: false, plan });
             }
+            Action::Respond { error, is_executed, partition: Some(number), .. }
+                if matches!(request.api(), ApiKey::ShareFetch | ApiKey::ShareAcknowledge) =>
+            {
+                let plan = Planned::OfSharePartition(SharePartitionError::of(request, number, error)?);
+                return Some(Refusal { error, is_executed, plan });
+            }
             Action::Respond { error, is_executed, partition: None, .. } => {
                 (error, is_executed, listed.clone())
             }
@@ -464,7 +471,11 @@ impl World {
         }
         if self.request_faults.take(index) {
             let client = self.nodes.name(client).to_owned();
-            let what = What::Refused { api: summary.api, error, is_executed };
+            let is_partial = matches!(
+                plan,
+                Planned::Partly(_) | Planned::OfSharePartition(_) | Planned::WithoutTopics(_, Some(_))
+            );
+            let what = What::Refused { api: summary.api, error, is_executed, is_partial };
             self.add_incident((summary.instance, &client), what, None);
         }
         match plan {
@@ -473,6 +484,7 @@ impl World {
                 return false;
             }
             Planned::Partly(ref errors) if !is_executed => errors.remove_from(request),
+            Planned::OfSharePartition(error) if !is_executed => error.remove_from(request),
             _ => {}
         }
         self.request_faults.planned.insert(connection, plan);
@@ -489,6 +501,7 @@ impl World {
                 errors.refused.retain(|partition| response.first_error(Some(*partition)).is_none());
                 *response = errors.add_to(response.clone());
             }
+            Some(Planned::OfSharePartition(error)) => error.add_to(response),
             Some(Planned::WithoutTopics(error, partition)) => response.refuse_topics(error, partition),
             Some(Planned::Watched(mut summary)) if response.first_error(None).is_none() => {
                 // A Fetch request counts only if it has returned records. In a fetch session it need not list them.

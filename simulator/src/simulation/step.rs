@@ -12,6 +12,7 @@ use crate::engine::kernel::work::{Item, Work};
 use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::load::{Delays, Inbound, Step};
 use crate::engine::net::{Arrival, Loss, ends};
+use crate::observers::checkers::exchanges::Exchange;
 use crate::simulation::World;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
@@ -263,6 +264,8 @@ impl World {
                     self.finish(id);
                     return Some(id);
                 }
+                let exchange = Exchange { client: from, server: node, reply_to };
+                self.checks.on_request(id, exchange, (&request, version), &self.nodes);
                 // Move the request out of its `Box` only just before the process handles it. The request struct is
                 // large, and this avoids extra copies.
                 let request = self.kernel.scratch.requests.unpack(request, ListTransactionsRequest.into());
@@ -469,6 +472,7 @@ impl World {
             }
             process.step(input, &mut env);
         }
+        self.checks.on_effects(node, &effects);
         let disk_cost = machine.disk.take_cost();
         // A simulated process always takes at least one microsecond of virtual time to handle an input, such as a
         // request.
@@ -530,6 +534,7 @@ impl World {
         }
         effects.clear();
         self.kernel.scratch.effects = effects;
+        self.checks.check_owed_responses(node, id, &self.nodes);
         if self.kernel.has_described_machines {
             self.check_heap(node, id);
         }
@@ -581,6 +586,10 @@ impl World {
         // This check reads the names of the batches that compaction has rewritten, which the timeline needs.
         if self.checks.has_stored_logs_to_check() {
             self.check_stored_logs(event);
+        }
+        if self.checks.has_rebuilt_state_to_check() {
+            let disk_of = |node: NodeId| &self.kernel.machines[usize::from(node.0)].disk;
+            self.checks.check_rebuilt_state(event, &self.nodes, &disk_of);
         }
         if self.moments.is_some() {
             self.extend_timeline(event);

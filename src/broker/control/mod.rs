@@ -142,6 +142,14 @@ impl ControlPlane {
         }
     }
 
+    /// Continues with the requests of a ZooKeeper controller that have waited for a replica fetcher.
+    #[inline]
+    pub(in crate::broker) fn continue_after_fetchers(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        if let ControlPlane::ZooKeeper(control) = self {
+            control.continue_after_fetchers(data, env);
+        }
+    }
+
     /// Handles the data plane's pending requests to the control plane. Called after the broker has handled any input.
     #[inline]
     pub fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {

@@ -14,6 +14,7 @@ use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::Response;
 use crate::node::{ChannelEvent, Disconnected, Env};
+use crate::note::{Decided, Note};
 use crate::time::{Time, earliest};
 use std::sync::Arc;
 
@@ -23,7 +24,9 @@ pub struct FetcherManager {
     config: Arc<BrokerConfig>,
     calls: Calls,
     /// The fetchers, sorted by leader and fetcher id.
-    fetchers: Vec<ReplicaFetcher>,
+    pub(super) fetchers: Vec<ReplicaFetcher>,
+    /// Whether the broker waits for a fetcher without partitions to end (rule `fetcher-shutdown`).
+    is_stopping: bool,
 }
 
 /// A partition to add to a fetcher, with its leader (`InitialFetchState`).
@@ -81,7 +84,12 @@ impl FetcherManager {
     /// Creates a fetcher manager that has no fetchers yet. `part` is a number that goes into the id of every request
     /// that the fetchers send. The broker uses that number to route responses back to the fetcher manager.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> FetcherManager {
-        FetcherManager { config: Arc::clone(config), calls: Calls::new(era, part), fetchers: Vec::new() }
+        FetcherManager {
+            config: Arc::clone(config),
+            calls: Calls::new(era, part),
+            fetchers: Vec::new(),
+            is_stopping: false,
+        }
     }
 
     /// Starts fetching partitions. They must first be removed from their previous fetchers
@@ -119,13 +127,27 @@ impl FetcherManager {
 
     /// Shuts down the fetchers that have no partitions.
     pub fn shut_down_idle(&mut self, env: &mut Env<'_>) {
+        let rule = self.calls.era.rules.fetcher_shutdown;
+        let was_stopping = std::mem::take(&mut self.is_stopping);
         self.fetchers.retain_mut(|fetcher| {
-            let goes = fetcher.is_idle();
-            if goes {
-                fetcher.shut_down(env);
+            if !fetcher.is_idle() {
+                return true;
             }
-            !goes
+            if rule.waits() && fetcher.waits_for_leader() {
+                self.is_stopping = true;
+                return true;
+            }
+            fetcher.shut_down(env);
+            false
         });
+        if self.is_stopping && !was_stopping {
+            env.note(|| Note::Ruled(Decided::by(rule)));
+        }
+    }
+
+    /// Returns whether [`FetcherManager::shut_down_idle`] has had to wait for a fetcher, and must be called again.
+    pub(in crate::broker) fn is_stopping(&self) -> bool {
+        self.is_stopping
     }
 
     /// Returns whether a replica fetcher thread has started a broker shutdown to avoid truncating its log, and is

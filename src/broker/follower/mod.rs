@@ -5,6 +5,7 @@ mod fetcher_fetch;
 pub mod fetcher_manager;
 pub(in crate::broker) mod fetcher_truncation;
 pub mod follower_log;
+mod invariants;
 pub mod replica_fetcher;
 #[cfg(test)]
 mod replica_fetcher_tests;

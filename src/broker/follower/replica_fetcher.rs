@@ -190,6 +190,11 @@ impl ReplicaFetcher {
         self.partitions.is_empty() && !matches!(self.connection, Connection::Lost)
     }
 
+    /// Returns whether the fetcher waits for a response or a connection.
+    pub(super) fn waits_for_leader(&self) -> bool {
+        self.in_flight.is_some() || matches!(self.connection, Connection::Connecting { .. })
+    }
+
     /// Adds a partition to the fetcher, starting from the replica's current state. The fetcher is not woken until the
     /// next call to `run`, so the caller can add several partitions first.
     pub fn add(

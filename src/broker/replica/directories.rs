@@ -48,7 +48,7 @@ pub(in crate::broker) struct LogDirectories {
     pub preferred: BTreeMap<TopicPartition, usize>,
     /// The logs found at start-up that conflict with a log that is already loaded. They have the same topic name and
     /// partition number, but a different topic id.
-    namesakes: Vec<Partition>,
+    pub(super) namesakes: Vec<Partition>,
     /// The log directory whose failure halts the broker, and the error that occurred in it.
     fatal: Option<(usize, LogError)>,
     /// The log directories that have gone offline and that the broker has not reported to the controller yet.

@@ -168,10 +168,12 @@ impl ReplicaManager {
         let log_end = partition.log.end_offset();
         let log_start = partition.log.start_offset();
         let diverging = self.divergence(partition, requested)?;
-        if requested.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some()) {
-            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
-        }
-        if diverging.is_none() && requested.fetch_offset > log_end {
+        let preferred = self.preferred_replica(fetch, requested, partition);
+        let is_below =
+            requested.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some());
+        let is_beyond = diverging.is_none() && requested.fetch_offset > log_end;
+        // A leader that redirects a consumer does not read its own log. The follower may still have the offset.
+        if preferred.is_none() && (is_below || is_beyond) {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         let reports_log_end = follower.is_some() && rules.planted.tells_the_log_end();
@@ -187,7 +189,6 @@ impl ReplicaManager {
         let is_urgent = remote.and_then(Result::ok).is_some_and(|remote| {
             rules.stale_high_watermark.answers_at_once(remote.told_high_watermark, high_watermark)
         });
-        let preferred = self.preferred_replica(fetch, requested, partition);
         let bytes = if is_unassigned || diverging.is_some() || preferred.is_some() {
             0
         } else {

@@ -9,6 +9,7 @@ pub mod fetch;
 mod fetch_read;
 pub(in crate::broker) mod fetch_sessions;
 mod high_watermark;
+mod invariants;
 pub mod isr_change;
 pub mod leader;
 pub mod list_offsets;

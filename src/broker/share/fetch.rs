@@ -27,6 +27,8 @@ pub(super) struct Fetch {
     limits: FetchLimits,
     /// The partitions in the order in which they are read, each with the id of its load.
     partitions: Vec<(TopicIdPartition, u64)>,
+    /// The loads that this fetch has begun.
+    begun_loads: Vec<u64>,
     /// The time at which the fetch completes even without records. `None` once it has completed.
     pub waits_until: Option<Time>,
     pub results: BTreeMap<TopicIdPartition, Result<SharedRecords, ErrorCode>>,
@@ -38,14 +40,16 @@ impl Fetch {
         Fetch {
             limits: FetchLimits::default(),
             partitions: Vec::new(),
+            begun_loads: Vec::new(),
             waits_until,
             results: BTreeMap::new(),
         }
     }
 
-    /// Gives a partition an error, if the fetch waits for this load of it.
+    /// Gives a partition an error, if this fetch has begun its load and still waits. A later fetch does not learn that
+    /// the load has failed (`SharePartitionManager.handleInitializationException`).
     pub fn on_failed_load(&mut self, partition: TopicIdPartition, load: u64, error: ErrorCode) {
-        if self.waits_until.is_some() && self.partitions.contains(&(partition, load)) {
+        if self.waits_until.is_some() && self.begun_loads.contains(&load) {
             self.results.insert(partition, Err(error));
         }
     }
@@ -81,6 +85,7 @@ impl Shares {
         let mut fetch = Fetch { limits, ..Fetch::empty(None) };
         for partition in partitions {
             let key = SharePartitionKey { group: session.group.clone(), partition };
+            let begins_load = !self.partitions.contains_key(&key);
             let named = self.resolve(partition, data);
             let named = self.sessions.remember_name(session, partition, named);
             let load = check_readable(partition, access, data).and(named).and_then(|named| {
@@ -90,7 +95,13 @@ impl Shares {
                 }
             });
             match load {
-                Ok(load) => fetch.partitions.extend(load.map(|load| (partition, load))),
+                Ok(Some(load)) => {
+                    fetch.partitions.push((partition, load));
+                    if begins_load {
+                        fetch.begun_loads.push(load);
+                    }
+                }
+                Ok(None) => {}
                 Err(error) => _ = fetch.results.insert(partition, Err(error)),
             }
         }

@@ -13,6 +13,7 @@
 //! A broker creates this state on first use.
 
 mod fetch;
+mod invariants;
 mod offsets;
 mod partitions;
 mod persister;

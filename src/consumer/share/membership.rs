@@ -71,7 +71,10 @@ impl Membership {
 
     /// Sends the request that is due. Returns when this must be called again.
     pub fn send(&mut self, is_closing: bool, context: &mut Context<'_, '_>) -> Time {
-        let (now, leaves) = (context.env.now, is_closing || self.poll_deadline <= context.env.now);
+        let now = context.env.now;
+        // `AbstractHeartbeatRequestManager.poll` looks at the poll timer only if it knows the coordinator.
+        let poll_deadline = if self.coordinator.is_some() { self.poll_deadline } else { Time::NEVER };
+        let leaves = is_closing || poll_deadline <= now;
         if self.in_flight.is_some() || self.epoch == LEAVE {
             return Time::NEVER;
         } else if leaves && (self.coordinator.is_none() || self.failure.is_some()) {
@@ -80,7 +83,7 @@ impl Membership {
         } else if self.failure.is_some() {
             return Time::NEVER;
         } else if self.next_at > now && !leaves {
-            return self.next_at.min(self.poll_deadline);
+            return self.next_at.min(poll_deadline);
         }
         let (route, request): (Route, Request) = match self.coordinator {
             Some(node) => {
@@ -130,7 +133,7 @@ impl Membership {
         (self.failures, self.is_subscription_known) = (self.failures + 1, false);
     }
 
-    fn fail(&mut self, error: ErrorCode, env: &mut Env<'_>) {
+    pub fn fail(&mut self, error: ErrorCode, env: &mut Env<'_>) {
         env.note(|| Note::Client(ClientNote::ShareConsumerFailed { error }));
         (self.failure, self.next_at) = (Some(error), env.now);
     }

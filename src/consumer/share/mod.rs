@@ -83,6 +83,8 @@ pub struct ShareConsumer {
     buffer: VecDeque<ShareRecord>,
     /// The records that `poll` has returned, and whose acknowledgements have not been passed to a session.
     returned: BTreeMap<(TopicPartition, i64), ShareRecord>,
+    /// The error of a fetch, which `poll` throws once it has no records to return.
+    fetch_error: Option<ErrorCode>,
     application: Option<Application>,
     /// When `close` stops waiting for the brokers.
     close_deadline: Time,
@@ -101,6 +103,7 @@ impl ShareConsumer {
             sessions: Sessions::default(),
             buffer: VecDeque::new(),
             returned: BTreeMap::new(),
+            fetch_error: None,
             application: None,
             close_deadline: Time::NEVER,
             polled: Ok(Vec::new()),
@@ -126,7 +129,7 @@ impl ShareConsumer {
         matches!(self.phase, Phase::Closing | Phase::Closed)
     }
 
-    /// Returns the error with which the coordinator has refused the member for good.
+    /// Returns the error of a heartbeat or a fetch for which `poll` has thrown an exception.
     pub fn failure(&self) -> Option<ErrorCode> {
         self.membership.failure
     }
@@ -169,7 +172,10 @@ impl ShareConsumer {
         if let Some((call, response)) = context.client.handle(input, context.env)
             && let Some(response) = self.membership.on_response(call, response, context)
         {
-            self.buffer.extend(self.sessions.on_response(call, response, context));
+            match self.sessions.on_response(call, response, context) {
+                Ok(records) => self.buffer.extend(records),
+                Err(error) => self.fetch_error = Some(error),
+            }
         }
         self.run(context);
     }
@@ -304,7 +310,10 @@ impl ShareConsumer {
         if records.is_empty() && !renews {
             // Only gaps have been acquired, if anything.
             self.pass_acknowledgements(false);
-            self.sessions.wants_records = true;
+            match self.fetch_error.take() {
+                Some(error) => self.membership.fail(error, context.env),
+                None => self.sessions.wants_records = true,
+            }
         }
         let interval = context.config.group.max_poll_interval;
         self.membership.on_poll(if records.is_empty() { Time::NEVER } else { context.env.now + interval });

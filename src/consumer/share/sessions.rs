@@ -1,7 +1,8 @@
 //! A share consumer's sessions with partition leaders (`ShareConsumeRequestManager`, `ShareSessionHandler`).
 //!
 //! A session has one request in flight. When its connection or its epoch is lost, the broker has released the records,
-//! so their acknowledgements fail without being sent.
+//! so their acknowledgements fail without being sent. While a ShareAcknowledge request is due or in flight, no broker
+//! gets a fetch.
 
 use super::membership::Membership;
 use super::{Context, Renewal, ShareRecord};
@@ -243,7 +244,8 @@ impl Sessions {
             let has_moved = || self.wants_records && partitions.is_empty() && !session.partitions.is_empty();
             let is_fetch = session.queued.is_empty() && !is_closing;
             let removes = context.client.rules().moved_share_partition.is_removed_at_once();
-            if is_fetch && !is_asked && session.with_fetch.is_empty() && !(removes && has_moved()) {
+            let has_news = is_asked || !session.with_fetch.is_empty() || removes && has_moved();
+            if is_fetch && (!has_news || self.is_acknowledging()) {
                 continue;
             } else if !is_fetch && session.retry.0 > context.env.now {
                 wake_at = wake_at.min(session.retry.0);
@@ -341,13 +343,16 @@ impl Sessions {
     }
 
     /// Handles the response to ShareFetch or ShareAcknowledge, and returns its records.
+    ///
+    /// # Errors
+    /// The error of a partition for which `poll` throws an exception.
     pub fn on_response(
         &mut self,
         call: CallId,
         response: Response,
         context: &mut Context<'_, '_>,
-    ) -> Vec<ShareRecord> {
-        let Some((node, in_flight)) = self.take_in_flight(call) else { return Vec::new() };
+    ) -> Result<Vec<ShareRecord>, ErrorCode> {
+        let Some((node, in_flight)) = self.take_in_flight(call) else { return Ok(Vec::new()) };
         let (response, fetched) = match response {
             Response::ShareFetch(response) => (*response.session, response.fetched),
             Response::ShareAcknowledge(response) => (response, BTreeMap::new()),
@@ -362,11 +367,12 @@ impl Sessions {
         for (id, result) in fetched {
             match (result, named(id, context)) {
                 (Ok(fetched), Some(partition)) => records.extend(records_of(&fetched, partition, (node, id))),
+                (Err(error), _) if !is_retried_fetch_error(error) => return Err(error),
                 _ => context.client.metadata.request_update(),
             }
         }
         self.wants_records &= records.is_empty();
-        records
+        Ok(records)
     }
 
     fn on_acknowledged(
@@ -413,6 +419,23 @@ impl Sessions {
             self.complete([(id, offsets)].into(), result_of(&id), !is_fetch, context)
         });
     }
+}
+
+/// Returns whether the consumer fetches a partition again after this error (`ShareFetchCollector`).
+fn is_retried_fetch_error(error: ErrorCode) -> bool {
+    matches!(
+        error,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER
+            | ErrorCode::REPLICA_NOT_AVAILABLE
+            | ErrorCode::KAFKA_STORAGE_ERROR
+            | ErrorCode::FENCED_LEADER_EPOCH
+            | ErrorCode::UNKNOWN_LEADER_EPOCH
+            | ErrorCode::OFFSET_NOT_AVAILABLE
+            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+            | ErrorCode::UNKNOWN_TOPIC_ID
+            | ErrorCode::INCONSISTENT_TOPIC_ID
+            | ErrorCode::UNKNOWN_SERVER_ERROR
+    )
 }
 
 /// Returns what the application is told about an acknowledgement whose session is lost.

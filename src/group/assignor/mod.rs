@@ -36,11 +36,35 @@ pub fn assign(
     is_homogeneous: bool,
     quota: UniformQuota,
 ) -> Vec<Partitions> {
-    match assignor {
+    let targets = match assignor {
         ServerAssignor::Range => range::assign(members),
         ServerAssignor::Uniform if is_homogeneous => uniform::assign(members, quota),
         ServerAssignor::Uniform => balance::assign(members),
+    };
+    assert_each_partition_has_one_subscriber(members, &targets);
+    if assignor == ServerAssignor::Uniform && is_homogeneous {
+        let sizes = || targets.iter().map(Partitions::len);
+        assert!(
+            sizes().max() <= sizes().min().map(|least| least + 1),
+            "the uniform assignment is not balanced"
+        );
     }
+    targets
+}
+
+fn assert_each_partition_has_one_subscriber(members: &[Subscriber<'_>], targets: &[Partitions]) {
+    assert_eq!(members.len(), targets.len(), "each member needs a target assignment");
+    let mut assigned = Partitions::new();
+    for (member, target) in members.iter().zip(targets) {
+        for (topic, number) in target {
+            let is_subscribed = member.topics.get(topic).is_some_and(|count| number < count);
+            assert!(is_subscribed, "member {} gets a partition that it does not subscribe to", member.id);
+            assert!(assigned.insert((*topic, *number)), "two members get the same partition");
+        }
+    }
+    let topics = subscribers_by_topic(members.iter().enumerate());
+    let subscribed: usize = topics.values().map(|(count, _)| *count as usize).sum();
+    assert_eq!(assigned.len(), subscribed, "no member gets one of the partitions");
 }
 
 /// Returns the partition count and the positions of the subscribers of each topic.
@@ -84,14 +108,7 @@ mod tests {
                     target: Arc::default(),
                 });
                 let targets = assign(assignor, &members, is_homogeneous, Owners);
-                let all = subscribers_by_topic(members.iter().enumerate());
-                let expected =
-                    all.iter().flat_map(|(id, (count, _))| (0..*count).map(|number| (*id, number)));
-                let mut assigned: Vec<_> = targets.iter().flatten().copied().collect();
-                assigned.sort();
-                assert_eq!(assigned, Vec::from_iter(expected), "{case}");
                 for (member, target) in members.iter_mut().zip(&targets) {
-                    assert!(target.iter().all(|(topic, _)| member.topics.contains_key(topic)), "{case}");
                     member.target = Arc::new(target.clone());
                 }
                 assert_eq!(assign(assignor, &members, is_homogeneous, Owners), targets, "{case}");

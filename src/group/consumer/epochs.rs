@@ -120,7 +120,13 @@ impl Operation<'_, '_> {
             epoch,
             self.rules().assignment_interval.is_limited().then_some(now),
         ))))?;
-        Ok(self.group().target(&sender.id))
+        let group = self.group();
+        assert!(group.assignment_epoch == group.epoch, "the new target assignment is for an earlier epoch");
+        assert!(
+            group.members.keys().all(|id| group.targets.contains_key(id)),
+            "a member has no target assignment"
+        );
+        Ok(group.target(&sender.id))
     }
 
     /// Returns whether Kafka treats the subscriptions of all members as equal (`subscriptionType`): they have the same

@@ -82,6 +82,10 @@ impl GroupCoordinator {
                 self.restore(name);
             }
         })?;
+        assert!(
+            records.is_empty() || !changes.is_empty(),
+            "group {name} writes records that it has not replayed"
+        );
         if !changes.is_empty() {
             self.table_entry(name, env).changes.shares += 1;
         }

@@ -55,6 +55,7 @@ impl Operation<'_, '_> {
         let Some(next) = next.filter(|next| next != &**current).map(Arc::new) else {
             return Ok(member.assignment);
         };
+        self.assert_valid_step(id, current, &next, target);
         self.add(Record::Assignment(id.clone(), Some(next.clone())))?;
         if !member.is_classic() {
             match next.state {
@@ -74,6 +75,35 @@ impl Operation<'_, '_> {
             self.note_progress(id, &next, target);
         }
         Ok(next)
+    }
+
+    /// Asserts the rules of KIP-848 for the step from the `current` assignment of a member to the `next`.
+    fn assert_valid_step(&self, id: &Name, current: &Assignment, next: &Assignment, target: &Partitions) {
+        let is_new = |partition: &&(TopicId, i32)| !current.assigned.contains_key(partition);
+        let mut gained = next.assigned.keys().filter(is_new).peekable();
+        let is_revoking = !next.revoking.is_empty();
+        assert!(
+            !is_revoking || gained.peek().is_none(),
+            "member {id} gets partitions before it has revoked others"
+        );
+        assert!(
+            gained.all(|it| target.contains(it)),
+            "member {id} gets a partition that is not in its target"
+        );
+        assert!(
+            !is_revoking || next.state == MemberState::Unrevoked,
+            "member {id} is {:?}, although it must revoke partitions",
+            next.state
+        );
+        for partition in next.revoking.keys() {
+            assert!(current.taken().any(|it| it == partition), "member {id} must revoke what it never had");
+            assert!(
+                !next.assigned.contains_key(partition),
+                "member {id} must both keep and revoke a partition"
+            );
+        }
+        let may_fall = self.rules().planted_in_groups.lowers_the_group_epoch();
+        assert!(next.epoch >= current.epoch || may_fall, "the epoch of member {id} falls to {}", next.epoch);
     }
 
     fn note_progress(&mut self, id: &Name, next: &Assignment, target: &Partitions) {

@@ -63,7 +63,13 @@ impl Operation<'_, '_> {
     pub(super) fn add_tombstones(&mut self, id: &Name) -> Result<(), Refusal> {
         self.add(Record::Assignment(id.clone(), None))?;
         self.add(Record::Target(id.clone(), None))?;
-        self.add(Record::Subscription(id.clone(), None))
+        self.add(Record::Subscription(id.clone(), None))?;
+        let group = self.group();
+        assert!(
+            !group.members.contains_key(id) && !group.targets.contains_key(id),
+            "member {id} remains after its tombstones"
+        );
+        Ok(())
     }
 }
 

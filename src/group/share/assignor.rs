@@ -29,6 +29,9 @@ pub(super) fn assign(members: &[(&Partitions, Partitions)]) -> Vec<Partitions> {
             .zip(spread(&previous, &partitions))
             .for_each(|(index, own)| targets[index].extend(own));
     }
+    for ((_, assignable), target) in members.iter().zip(&targets) {
+        assert!(target.is_subset(assignable), "a member gets a partition that it does not subscribe to");
+    }
     targets
 }
 
@@ -57,6 +60,10 @@ fn spread(previous: &[&Partitions], partitions: &Partitions) -> Vec<Partitions> 
             unfilled.extend((targets[index].len() < quota(index)).then_some(index));
         }
     }
+    assert!(
+        targets.iter().flatten().collect_set().len() == partitions.len(),
+        "no member gets one of the partitions"
+    );
     targets
 }
 

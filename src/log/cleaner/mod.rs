@@ -71,6 +71,12 @@ impl PartitionLog {
         self.lifecycle.first_dirty
     }
 
+    /// Takes the cleaner's checkpoint from the checkpoint file, or from the log that this one replaces.
+    pub(super) fn inherit_cleaner_checkpoint(&mut self, first_dirty: Option<Offset>) {
+        self.lifecycle.first_dirty = first_dirty;
+        self.lifecycle.inherited_first_dirty = first_dirty;
+    }
+
     /// Returns how often the cleaner has replaced segments of this log since the log was opened. Only such a
     /// replacement changes batches in the middle of a log.
     #[inline]

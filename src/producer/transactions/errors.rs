@@ -106,6 +106,16 @@ impl Producer {
     /// Fails the transaction, if there is one, because a batch has failed permanently.
     pub(in crate::producer) fn fail_transaction_of_batch(&mut self, error: ClientError, env: &mut Env<'_>) {
         let Some(transactions) = &self.transactions else { return };
+        // Outside a transaction, only the records of a `send()` that has thrown can expire (`rules::thrown_send`).
+        // That they are fatal for newer producers is KAFKA-14831, which is not modelled.
+        let is_outside = match transactions.state {
+            State::Uninitialized | State::Ready => true,
+            State::Initializing => self.identity().is_none(),
+            _ => false,
+        };
+        if is_outside {
+            return;
+        }
         let (rule, of_kafka) = (transactions.rules.transactional_errors, cause(error));
         self.fail_transaction_because(error, deciding_rule(rule, |rule| rule.of_batch(of_kafka)), env);
     }

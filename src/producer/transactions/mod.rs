@@ -263,6 +263,13 @@ impl Producer {
         }
     }
 
+    /// Returns whether the record of a `send()` that throws can still be sent. After an error, the sender discards it.
+    pub(super) fn buffers_thrown_send(&self, env: &mut crate::node::Env<'_>) -> bool {
+        let Some(transactions) = self.transactions.as_deref() else { return false };
+        let is_outside = !transactions.has_error() && transactions.state != State::InTransaction;
+        is_outside && env.decide(transactions.rules.thrown_send, |rule| rule.is_buffered())
+    }
+
     /// Called when a record is sent in a transaction. Either adds the record's partition to the transaction directly,
     /// or queues the partition for an AddPartitionsToTxn request.
     pub(super) fn add_to_transaction(&mut self, partition: TopicPartition) {

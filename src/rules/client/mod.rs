@@ -44,6 +44,7 @@ pub mod setup_timeout;
 pub mod silent_broker;
 pub mod throttled_client;
 pub mod throttled_timeout;
+pub mod thrown_send;
 pub mod transactional_errors;
 pub mod unanswered_batch;
 pub mod unconfirmed_epoch;

@@ -12,6 +12,7 @@ pub mod epoch_entries;
 pub mod failed_append;
 pub mod failed_fetch;
 pub mod fenced_follower;
+pub mod fetcher_shutdown;
 pub mod follower_out_of_range;
 pub mod follower_sequences;
 pub mod halting_follower;

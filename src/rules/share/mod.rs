@@ -13,6 +13,7 @@ pub mod moved_share_partition;
 pub mod new_share_session;
 pub mod planted;
 pub mod pruned_state;
+pub mod removed_gap;
 pub mod repeated_initialization;
 pub mod session_end_count;
 pub mod session_release;

@@ -105,6 +105,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions.push((partition, records));
     }
     let sent: Vec<RecordSet> = partitions.iter().map(|(_, records)| records.clone()).collect();
+    let is_transactional = transactional_id.is_some();
     let produce = ProduceRequest {
         transactional_id,
         acks: acks.unwrap_or(Acks::Leader),
@@ -113,7 +114,9 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         topic_ids: topic_ids.into_iter().collect(),
     };
     let respond = move |mut responses: Vec<Response>, context: &mut Context<'_>| match responses.pop() {
-        Some(Response::Produce(response)) => Ok(Some(respond(requested, response, sent, context))),
+        Some(Response::Produce(response)) => {
+            Ok(Some(respond(requested, response, sent, is_transactional, context)))
+        }
         _ => match requested.iter().find_map(|one| one.partition.err()) {
             Some(error) => Err(Refusal::new(format!("a Produce request with acks=0 failed with {error:?}"))),
             None => Ok(None),
@@ -128,6 +131,7 @@ fn respond(
     requested: Vec<Requested>,
     response: ProduceResponse,
     sent: Vec<RecordSet>,
+    is_transactional: bool,
     context: &Context<'_>,
 ) -> Struct {
     let mut leaders = Leaders::default();
@@ -149,7 +153,7 @@ fn respond(
                     record_errors(error, *unmet, &records, partition, context.release, &mut errors_left)
                 }
                 // An error that the log itself has found comes with the log start offset.
-                (Err(error), None) if log_start_offset.is_none() => {
+                (Err(error), None) if log_start_offset.is_none() && is_transactional => {
                     fields! { ErrorMessage: verification_message(error) }
                 }
                 _ => Struct::default(),

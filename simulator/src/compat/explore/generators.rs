@@ -8,6 +8,7 @@ use crate::compat::scenario::cluster::Cluster;
 use crate::compat::scenario::file::Scenario;
 use crate::compat::scenario::step::Step;
 use crate::scenarios::eras::Override;
+use crate::search::explore::Edition;
 use crate::search::explore::budget::{self, Budget};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::faults::{self, About, FaultBuilder};
@@ -52,7 +53,7 @@ pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn
 }
 
 pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
-    let default = Question::new(era.clone(), profile.working());
+    let default = Question::new(era.clone(), profile.working()).of_edition(Edition::First);
     let question = Question { rules: rules.to_vec(), base: ground.to_working(), ..default };
     Drawn::from_working(plan::generate(&question, seed).0)
 }

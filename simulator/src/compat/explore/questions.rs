@@ -17,6 +17,7 @@ use crate::scenarios::given::Given;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Onlooker, RunResult};
 use crate::scenarios::text::json;
+use crate::search::explore::extensions::Edition;
 use crate::search::explore::parts::Search;
 use crate::search::explore::{base_cluster, line, profile, trial};
 use kafka::era::{Era, Release};
@@ -133,12 +134,21 @@ impl Convert for Question {
         let (profile, rules) = (self.any_profile().into_working(), self.overrides());
         let Question { era, properties, ground, phases, .. } = self;
         let (base, mixes_in_retention) = (ground.into_working(), phases != Phases::Fixed);
-        trial::Question { era, rules, profile, properties, base, phases, mixes_in_retention }
+        let edition = if mixes_in_retention { Edition::Second } else { Edition::First };
+        trial::Question { era, rules, profile, properties, base, phases, mixes_in_retention, edition }
     }
 
     fn from_working(question: trial::Question) -> Question {
-        let trial::Question { era, rules, profile, properties, base, phases, mixes_in_retention: _ } =
-            question;
+        let trial::Question {
+            era,
+            rules,
+            profile,
+            properties,
+            base,
+            phases,
+            mixes_in_retention: _,
+            edition: _,
+        } = question;
         let (profile, rules) = stored(profile, rules);
         Question { era, rules, profile, properties, ground: BaseCluster::from_working(base), phases }
     }

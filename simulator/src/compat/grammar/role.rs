@@ -37,14 +37,15 @@ impl Role {
     }
 }
 
-/// Returns the rack or the list that the text in a `Role::Node` stands for.
-fn several(text: &str) -> Option<WorkingRole> {
+/// Returns the rack, the list or the coordinator that the text in a `Role::Node` stands for.
+fn newer(text: &str) -> Option<WorkingRole> {
     match text.contains(", ") {
         true => text
             .split(", ")
             .map(|entry| WorkingRole::parse(entry).ok())
             .collect::<Option<_>>()
             .map(WorkingRole::List),
+        false if text.contains("coordinator of ") && !text.starts_with(MARK) => WorkingRole::parse(text).ok(),
         false => text.strip_prefix("rack ").map(|rack| WorkingRole::Rack(rack.to_owned())),
     }
 }
@@ -54,7 +55,7 @@ impl Convert for Role {
 
     fn into_working(self) -> WorkingRole {
         match self {
-            Role::Node(text) => several(&text).unwrap_or(WorkingRole::Node(text)),
+            Role::Node(text) => newer(&text).unwrap_or(WorkingRole::Node(text)),
             Role::Leader(of) => WorkingRole::Leader(of),
             Role::Follower(of, index) => WorkingRole::Follower(of, index),
             Role::Controller => WorkingRole::Controller,

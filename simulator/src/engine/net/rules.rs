@@ -215,6 +215,7 @@ mod tests {
             "the next rule applies"
         );
         rules.remove(hold);
+        assert!(rules.has_applied(hold), "a rule that has been removed has still had its effect");
         rules.add(any, MessageFate::Delay(Micros(5)));
         assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Late(Micros(5)));
     }

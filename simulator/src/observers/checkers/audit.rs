@@ -316,8 +316,12 @@ impl Disks<'_> {
             named
         });
         let leader = committed_log.current_leader().map(|index| committed_log.replicas[index].node);
+        // The record of a `send()` that has thrown can share its batch with acknowledged ones.
+        let may_share =
+            matches!(send.outcome, Outcome::Failed(_, kafka::command::ClientError::IllegalState, true))
+                && ledger.is_unique(send.partition.topic, &send.record);
         let is_free = |(_, batch): &&(NodeId, BatchInfo)| {
-            ledger.send_of(send.partition, batch).is_none_or(|other| other.id == send.id)
+            may_share || ledger.send_of(send.partition, batch).is_none_or(|other| other.id == send.id)
         };
         let mut found = named.get(&send.record)?.iter().filter(is_free);
         let any = found.next()?;

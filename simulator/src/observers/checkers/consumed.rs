@@ -12,6 +12,7 @@ use super::spans::Spans;
 use crate::base::nodes::Nodes;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
+use kafka::consumer::record_ranges;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -78,12 +79,14 @@ impl Consumed {
             Delivery::Polled { partition, from, position, batches, .. } => {
                 let reader = Reader::on(node, nodes);
                 let read = Arc::make_mut(&mut self.read);
-                for header in batches.iter().map(|batch| &batch.header) {
+                for batch in batches {
+                    let header = &batch.header;
                     let (start, end) = (header.base_offset.max(*from), header.next_offset().min(*position));
-                    // Count the records polled from this batch: one for each offset, but no more than the batch
-                    // contains. Some offsets have no data record, because of compaction and control records.
-                    let records = (end - start).clamp(0, i64::from(header.records_count)) as u64;
-                    if records > 0 {
+                    // Compaction leaves offsets without a record.
+                    for offsets in record_ranges(batch, start).take_while(|offsets| offsets.start < end) {
+                        let start = offsets.start;
+                        let end = offsets.end.min(end);
+                        let records = (end - start) as u64;
                         self.records += records;
                         read.entry((*partition, header.partition_leader_epoch))
                             .or_default()

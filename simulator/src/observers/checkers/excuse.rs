@@ -8,8 +8,11 @@
 //! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
 //! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
 
+use super::Context;
+use super::deletion::writes_to_deleted_topic;
 use super::memory::committed_log::{CommittedLog, Deletion, Seen};
 use super::memory::history::History;
+use super::properties::stable_offset_arrives::coordinators_can_write;
 use crate::base::nodes::{Nodes, Process, Status};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 
@@ -68,6 +71,9 @@ pub fn excuse(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
     if committed_log.replicas.iter().any(|seen| seen.alive && allows_unclean(seen)) {
         return None;
     }
+    if state.isr.is_empty() {
+        return excuse_for_empty_isr(committed_log, nodes);
+    }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
     let isr_members = isr.join(",");
     Some(if isr.len() == 1 {
@@ -77,6 +83,21 @@ pub fn excuse(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
     })
 }
 
+/// With an empty ISR, the controller elects an eligible leader replica, or the last known leader if there is none.
+fn excuse_for_empty_isr(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
+    let is_running =
+        |broker: &BrokerId| committed_log.replicas.iter().any(|seen| seen.alive && seen.broker == *broker);
+    let eligible = nodes.control_plane().eligible(committed_log.partition);
+    let reason = match nodes.control_plane().last_known_leader(committed_log.partition) {
+        _ if eligible.iter().any(is_running) => return None,
+        _ if !eligible.is_empty() => "every eligible leader replica is down",
+        Some(leader) if is_running(&leader) => return None,
+        Some(_) => "the last known leader is down",
+        None => "only an unclean election can choose a leader",
+    };
+    Some(format!("the ISR is empty, and {reason}"))
+}
+
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.
 pub(super) fn is_below_minimum(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
     let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) else {
@@ -84,4 +105,29 @@ pub(super) fn is_below_minimum(committed_log: &CommittedLog, nodes: &Nodes) -> b
     };
     let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, committed_log.partition));
     view.is_some_and(|view| leader.isr.len() < view.min_insync_replicas)
+}
+
+/// Returns whether a partition has a leader that accepts writes with `acks=all`.
+pub(super) fn can_write(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
+    committed_log.current_leader().is_some() && !is_below_minimum(committed_log, nodes)
+}
+
+/// Returns whether a group belongs to a consume-transform-produce application that cannot finish its transaction,
+/// because its output topic is deleted, or a partition of that topic or a transaction coordinator cannot write.
+pub(super) fn is_blocked_transform(group: &str, history: &History, context: &Context<'_>) -> bool {
+    let mut outputs = Vec::new();
+    for ((topic, _), inputs) in context.ledger.transactions.inputs.iter() {
+        if !outputs.contains(topic) && inputs.iter().any(|input| *input.group == *group) {
+            outputs.push(*topic);
+        }
+    }
+    // A partition that stays unavailable although all its replicas are running is Kafka's failure.
+    let is_blocked = |log: &CommittedLog| {
+        outputs.contains(&log.partition.topic)
+            && !can_write(log, context.nodes)
+            && log.replicas.iter().any(|seen| !seen.alive)
+    };
+    writes_to_deleted_topic(group, history, context)
+        || history.committed_logs().any(is_blocked)
+        || !outputs.is_empty() && !coordinators_can_write(history, context.nodes)
 }

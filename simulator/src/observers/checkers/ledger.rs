@@ -200,6 +200,8 @@ struct ProducerTerms {
     is_idempotent: bool,
     /// The producer's `max.block.ms`.
     max_block: Micros,
+    /// The producer's `delivery.timeout.ms`, if nothing else limits its retries.
+    retries_for: Option<Micros>,
 }
 
 impl Ledger {
@@ -212,9 +214,17 @@ impl Ledger {
                 let keeps_order =
                     order_asked || config.max_in_flight == 1 || config.retries == 0 || config.idempotence;
                 let (acks, is_idempotent) = (config.acks, config.idempotence);
+                let retries_for =
+                    config.delivery_timeout.filter(|_| config.retries >= i32::MAX.unsigned_abs());
                 Some((
                     NodeId(index as u16),
-                    ProducerTerms { acks, keeps_order, is_idempotent, max_block: config.max_block },
+                    ProducerTerms {
+                        acks,
+                        keeps_order,
+                        is_idempotent,
+                        max_block: config.max_block,
+                        retries_for,
+                    },
                 ))
             }
             _ => None,
@@ -329,6 +339,9 @@ impl Ledger {
                 }
             }
             Delivery::Failed { send, partition, error, may_have_been_appended } => {
+                if *may_have_been_appended && *error == ClientError::IllegalState {
+                    self.transactions.on_send_outside(*send);
+                }
                 self.record_outcome(*send, *partition, Outcome::Failed(at, *error, *may_have_been_appended));
             }
             _ => {}
@@ -589,6 +602,11 @@ impl Ledger {
     /// Returns whether `send()` may still block, because `max.block.ms` has not passed since the application called it.
     pub(super) fn may_block(&self, send: &Send, now: Time) -> bool {
         self.producers.get(&send.producer).is_some_and(|terms| send.waited(now) <= terms.max_block)
+    }
+
+    /// Returns whether a producer would still retry a record that it was given when the run started.
+    pub(super) fn still_retries(&self, producer: NodeId, now: Time) -> bool {
+        self.producers.get(&producer).is_some_and(|terms| terms.retries_for > Some(now.since(Time::ZERO)))
     }
 
     pub(crate) fn is_producer(&self, node: NodeId) -> bool {

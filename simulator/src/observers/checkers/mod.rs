@@ -20,6 +20,8 @@
 //!    [`Finding`].
 //! 4. The first finding for each property, partition and offset becomes a [`Violation`]. The run continues.
 //!
+//! Responses are checked as they are sent, against the contracts of their requests (`exchanges`).
+//!
 //! Checkers read the state of nodes, never the trace messages that nodes emit. Tests compare each checker with a
 //! recomputation from scratch ([`full`]). The [`audit`] determines the final state of every record. [`client_side`]
 //! finds the anomalies that clients alone could observe.
@@ -29,6 +31,7 @@ pub mod client_side;
 pub mod consumed;
 pub(crate) mod consumption;
 mod deletion;
+pub(crate) mod exchanges;
 pub mod excuse;
 pub mod external;
 pub mod from_scratch;
@@ -36,8 +39,10 @@ pub mod ledger;
 mod list;
 pub mod memory;
 pub(crate) mod not_judged;
+mod owed_responses;
 pub mod properties;
 mod quorum_change;
+mod rebuilds;
 mod replica_change;
 pub mod share;
 mod spans;
@@ -225,6 +230,9 @@ pub struct Checks {
     accepted_requests: one_active_controller::AcceptedRequests,
     quorum: quorum_seen::QuorumSeen,
     unfenced_isr: unfenced_isr::UnfencedIsr,
+    exchanges: exchanges::Exchanges,
+    owed_responses: Vec<owed_responses::OwedResponse>,
+    rebuilds: rebuilds::Rebuilds,
     found: Arc<BTreeSet<(&'static str, TopicPartition, Offset)>>,
     violations: Arc<Vec<Violation>>,
     full: Option<Box<full::Full>>,
@@ -260,6 +268,9 @@ impl Default for Checks {
             accepted_requests: Default::default(),
             quorum: Default::default(),
             unfenced_isr: Default::default(),
+            exchanges: Default::default(),
+            owed_responses: Vec::new(),
+            rebuilds: Default::default(),
             found: Arc::default(),
             violations: Arc::default(),
             full: None,
@@ -356,6 +367,9 @@ impl Checks {
             }
             return;
         }
+        if let Some(node) = observed.controller {
+            self.rebuilds.on_controller(node, observed.event, nodes);
+        }
         let leading = observed.controller.and_then(|node| self.quorum.observe(node, nodes));
         let quiet = leading.is_none()
             && !(observed.controller.is_some() && self.unfenced_isr.is_behind(nodes))
@@ -450,6 +464,7 @@ impl Checks {
             moved_clocks,
             accepted_requests,
             external,
+            rebuilds,
             ..
         } = self;
         accepted_requests.observe(history, &mut Context { at, event, nodes, ledger, force, findings });
@@ -471,6 +486,7 @@ impl Checks {
                 eligible_isr::on_state(&change, committed_log, &mut context);
                 log_matching::on_state(committed_log, &mut context);
                 candidate_completeness::on_state(committed_log, &mut context);
+                eligible_completeness::on_state(committed_log, &mut context);
                 quorum_superset::on_state(committed_log, &mut context);
                 let lost_before = committed_log.lost.len();
                 let missing = leader_completeness::on_state(committed_log, &mut context);
@@ -508,6 +524,7 @@ impl Checks {
             let mut context = Context { at, event, nodes, ledger, force, findings };
             isr_shrinks::on_change(&change, &view, moved_clocks, committed_log, &mut context);
             check_change(&change, &view, committed_log, ever_deleted, &mut context);
+            rebuilds.on_change(*partition, &change, &view, &context);
             reset_for_cause.on_change(&change, committed_log);
             stable_offset_monotone.on_change(&change, &view, committed_log, &mut context);
         }
@@ -577,7 +594,10 @@ impl Checks {
         log_start_arrives::finish(history, &mut context);
         leader_arrives::finish(history, &mut context);
         sends_are_answered::finish(history, &mut context);
+        writes_succeed::finish(history, &mut context);
+        operations_finish::finish(history, &mut context);
         consumers_arrive::finish(history, &mut context);
+        members_join::finish(groups, history, &mut context);
         group_converges::finish(groups, history, &mut context);
         consumer_progress::finish(groups, history, &mut context);
         fetch_progress::finish(history, &mut context);

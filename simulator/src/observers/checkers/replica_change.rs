@@ -29,6 +29,7 @@ pub(super) fn check_change(
     log_matching::on_change(change, committed_log, context);
     weak_isr::on_change(change, committed_log, context);
     candidate_completeness::on_change(change, committed_log, context);
+    eligible_completeness::on_change(change, committed_log, context);
     quorum_superset::on_change(change, view, committed_log, context);
     let lost_before = committed_log.lost.len();
     let missing = leader_completeness::on_change(change, committed_log, context);

@@ -106,7 +106,7 @@ impl Checks {
         let (at, mut findings, mut rewritten) = (nodes.now, Vec::new(), Vec::new());
         self.clocks.read_changed(at, |node| machines(node).1);
         for (node, partition, task) in std::mem::take(&mut self.history.cleanups.tasks) {
-            let Checks { history, ledger, force, clocks, .. } = self;
+            let Checks { history, ledger, force, clocks, rebuilds, .. } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
             let log_on = |node| Some(nodes.replica(nodes.broker(node)?, partition)?.log);
             let (Some(log), Some((committed_log, cleanup))) =
@@ -129,6 +129,7 @@ impl Checks {
                 Task::Segments if log.segment_count() > 1 => read(node, cleanup),
                 Task::Segments => {}
                 Task::Compaction { before, restarted } => {
+                    rebuilds.on_compaction((node, partition), log.batches().len(), event);
                     read(node, cleanup);
                     let is_indexed = |batch: &BatchInfo, producer| {
                         let aborted = log.aborted_transactions(batch.base_offset, batch.last_offset + 1);

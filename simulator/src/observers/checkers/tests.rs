@@ -10,6 +10,7 @@
 
 mod cleanup;
 mod clients;
+mod contracts;
 mod external;
 mod losses;
 mod mechanisms;

@@ -13,10 +13,12 @@
 use super::Checks;
 use super::audit::{AcknowledgedSend, Audit, RecordFate};
 use super::consumed::{Consumed, Reader};
+use super::ledger::{Outcome, Send};
 use super::memory::committed_log::Deletion;
 use super::memory::contents::key_name;
 use super::memory::history::History;
 use super::memory::transactions::End;
+use super::spans::Spans;
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
 use kafka::collections::Collect;
@@ -138,6 +140,23 @@ fn log_start(partition: TopicPartition, history: &History) -> Offset {
 }
 
 impl Checks {
+    /// Returns the parts of a `send()` call's offsets that compaction has not taken from the readers.
+    pub(super) fn not_compacted(&self, send: &Send, offsets: Range<Offset>) -> Vec<(Offset, Offset)> {
+        let mut removed = Spans::default();
+        // With `acks=0`, the call's offsets within its batch are unknown.
+        if let Outcome::Acked(_, Some(_)) = send.outcome
+            && let Some(cleanup) = self.history.cleanups.get(send.partition)
+        {
+            for (&(offset, crc), _) in cleanup.compacted.range((offsets.start, 0)..(offsets.end, 0)) {
+                let batch = send.batch.iter().chain(send.rest()).find(|batch| batch.crc == crc);
+                if batch.is_some_and(|batch| !self.history.leader_stores(send.partition, batch, offset)) {
+                    removed.add(offset, offset + 1, 0);
+                }
+            }
+        }
+        removed.missing(offsets.start, offsets.end)
+    }
+
     /// Returns the partition's current readers and their positions. A reader is current if it subscribes to the topic
     /// or has a position in the partition. A group's position is the highest position of any member.
     fn current_readers(partition: TopicPartition, nodes: &Nodes) -> BTreeMap<Reader, Option<Offset>> {
@@ -198,8 +217,10 @@ impl Checks {
             let Some(readers) = counts.get_mut(&send.partition) else { continue };
             let has_expired = match (fate, removed) {
                 (RecordFate::Expired(_), _) => true,
-                // Compaction removed records of the call before DeleteRecords could delete them.
-                (RecordFate::Deleted(_), Some(_)) => continue,
+                // With `acks=0`, it is unknown which of the records compaction has removed before DeleteRecords.
+                (RecordFate::Deleted(_), Some(_)) if matches!(send.outcome, Outcome::Acked(_, None)) => {
+                    continue;
+                }
                 (
                     RecordFate::Kept | RecordFate::KeptFrom(_) | RecordFate::Waiting | RecordFate::Deleted(_),
                     _,
@@ -217,7 +238,10 @@ impl Checks {
             let requested =
                 self.history.get(send.partition).map_or(Offset::ZERO, |committed_log| committed_log.ordered);
             let Range { start: first, end } = offsets;
-            let within = |from: Offset, to: Offset| (to.min(end) - from.max(first)).max(0) as u64;
+            let parts = self.not_compacted(send, first..end);
+            let within = |from: Offset, to: Offset| -> u64 {
+                parts.iter().map(|&(first, end)| (to.min(end) - from.max(first)).max(0) as u64).sum()
+            };
             for (jumps, unread) in readers {
                 let later = &jumps[jumps.partition_point(|(offsets, _)| offsets.end <= first)..];
                 for (offsets, start) in later.iter().take_while(|(offsets, _)| offsets.start < end) {

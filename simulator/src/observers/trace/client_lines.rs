@@ -211,7 +211,7 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             plain(Zoom::Story, format!("its acknowledgement of {records} of {partition} fails: {error}"))
         }
         ClientNote::ShareConsumerFailed { error } => {
-            plain(Zoom::Story, format!("cannot join its share group, and stops: {}", error.newest_name()))
+            plain(Zoom::Story, format!("`poll` throws {}, and the share consumer stops", error.newest_name()))
         }
         ClientNote::Polls => plain(Zoom::Effects, "its application polls"),
         ClientNote::PollReturned { records } => {

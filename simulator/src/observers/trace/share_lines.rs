@@ -211,14 +211,14 @@ pub fn damage(accounts: &[ShareAccount]) -> Vec<String> {
     phrases
 }
 
-/// Returns a phrase for each share consumer that has stopped, because it cannot join its group.
+/// Returns a phrase for each share consumer that an exception from `poll` has stopped.
 pub(crate) fn failures(nodes: &Nodes) -> Vec<String> {
     let failure = |slot: &NodeSlot| {
         let Process::Consumer(consumer) = &*slot.process else { return None };
         let error = consumer.share()?.failure()?;
         let hint =
             if error == KafkaError::UnsupportedVersion.into() { " (it needs share.version 1)" } else { "" };
-        Some(format!("{} CANNOT JOIN its share group: {}{hint}", slot.name, error.newest_name()))
+        Some(format!("{} has STOPPED, because `poll` threw {}{hint}", slot.name, error.newest_name()))
     };
     nodes.slots.iter().filter_map(failure).collect()
 }

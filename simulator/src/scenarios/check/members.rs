@@ -17,7 +17,9 @@ fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
 /// Checks that a name is that of a consumer with a `group.id`, and not of a share consumer.
 pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     if names.share_consumers.contains(name) {
-        let problem = Problem::new(format!("{name} is a share consumer, to which this does not apply"));
+        let problem = Problem::new(format!(
+            "{name} is a share consumer, but a member of a consumer group is expected here"
+        ));
         return Err((
             path.clone(),
             problem.help("a share consumer has the steps `share_subscribe` and `close`, faults such as `kill`, and the condition `share`"),
@@ -53,7 +55,8 @@ pub fn members(names: &Names, many: &Many<String>, path: &Path) -> Result<(), Fo
 /// Checks that the scenario uses the group `name`, and that it is not a share group.
 pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     if names.share_consumers.iter().any(|consumer| group_of(names, consumer) == Some(name)) {
-        let problem = Problem::new(format!("`{name}` is a share group, to which this does not apply"));
+        let problem =
+            Problem::new(format!("`{name}` is a share group, but a consumer group is expected here"));
         return Err((path.clone(), problem.help("use the condition `share`")));
     }
     any_group(names, name, path)
@@ -92,6 +95,13 @@ pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -
     if spec.assign.is_some() && spec.subscribe.is_some() {
         let problem = Problem::new("a consumer can have `assign` or `subscribe`, but not both");
         return Err((path.name("subscribe"), problem));
+    }
+    if names.share_consumers.contains(name) {
+        let problem = Problem::new(format!(
+            "{name} is a share consumer, so it cannot have `{key}`, in its own entry or from `cluster.consumers`"
+        ));
+        let help = "the step `share_subscribe` has the topics of a share consumer, and its `processing`";
+        return Err((path.name(key), problem.help(help)));
     }
     member(names, name, &path.name(key))?;
     if spec.threads.is_some_and(|threads| threads > THREADS) {

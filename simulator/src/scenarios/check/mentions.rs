@@ -63,7 +63,23 @@ pub fn topic(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
         return Ok(());
     }
     let problem = Problem::new(format!("there is no topic `{name}`"));
+    if kafka::coordinator::is_internal(name) {
+        let help = "an internal topic can be named only if `cluster.topics` declares it. The roles `coordinator of GROUP` \
+             and `transaction coordinator of ID` need no declaration";
+        return Err((path.clone(), problem.help(help)));
+    }
     Err((path.clone(), problem.near_or_list(name, names.topics.keys().map(String::as_str))))
+}
+
+/// Checks that a producer has this `transactional.id`.
+fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
+    let settings = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
+    let ids: Vec<&str> = settings.map(|setting| setting.0.as_str()).collect();
+    if names.has_real_clients || ids.contains(&id) {
+        return Ok(());
+    }
+    let problem = Problem::new(format!("no producer has the `transactional.id` `{id}`"));
+    Err((path.clone(), problem.near_or_list(id, ids)))
 }
 
 /// Checks that a partition exists.
@@ -112,6 +128,8 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
     let name = match role {
         Role::Controller => return Ok(()),
         Role::Leader(of) | Role::Follower(of, _) => return partition_at(names, *of, path),
+        Role::GroupCoordinator(group) => return super::members::any_group(names, group, path),
+        Role::TransactionCoordinator(id) => return transactional_id(names, id, path),
         Role::Rack(_) | Role::List(_) => {
             let problem = Problem::new(format!("expected one node here, but `{role}` can mean several"));
             return Err((path.clone(), problem.help("only faults take a rack or a list of nodes")));

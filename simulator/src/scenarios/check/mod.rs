@@ -19,7 +19,7 @@ pub mod order;
 pub(in crate::scenarios) mod posted;
 pub(crate) mod security;
 pub mod settings;
-pub(in crate::scenarios) mod several;
+pub mod several;
 pub(in crate::scenarios) mod size;
 pub(in crate::scenarios) mod steps;
 pub(in crate::scenarios) mod threads;

@@ -13,7 +13,10 @@ impl Names {
     ///
     /// # Errors
     /// If no broker is in the rack.
-    pub(in crate::scenarios) fn each_node(&self, role: &Role) -> Result<Vec<Role>, Problem> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn each_node(&self, role: &Role) -> Result<Vec<Role>, Problem> {
         if let Role::List(entries) = role {
             let mut all = Vec::new();
             for entry in entries {
@@ -66,7 +69,7 @@ fn with_targets(step: &Step, change: &mut dyn FnMut(&mut Role)) -> Step {
 
 /// Returns one step for each node that a fault names, or `None` if it names no rack and no list. `each_node` lists the
 /// nodes of a rack or a list.
-pub(in crate::scenarios) fn one_for_each_node(
+pub fn one_for_each_node(
     step: &Step,
     each_node: &dyn Fn(&Role) -> Result<Vec<Role>, Problem>,
 ) -> Result<Option<Vec<Step>>, Problem> {

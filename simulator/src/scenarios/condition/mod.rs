@@ -25,7 +25,7 @@ mod transactions;
 
 pub use groups::LagIs;
 pub(in crate::scenarios) use made_of::check_all;
-pub(crate) use share::ShareIs;
+pub use share::ShareIs;
 pub use {
     cluster::*, latest::LatestIs, log_dirs::*, measured::*, partitions::*, records::*, replicas::*,
     segments::SegmentsAre, transactions::*,

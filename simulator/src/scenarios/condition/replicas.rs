@@ -259,7 +259,7 @@ fn log_cell(names: &Names, cell: &str, path: &Path) -> Result<(), Found> {
 /// Returns whether a replica's log (`has`) contains exactly the expected records (`wanted`). A record is written as its
 /// value with an optional leader epoch: `m1` or `m1@0`. Epochs are compared only if both records have one. An expected
 /// `m1` thus matches any epoch, and an expected `m1@0` matches `m1` in a message format without epochs.
-fn same_log(wanted: &[String], has: &[String]) -> bool {
+pub fn same_log(wanted: &[String], has: &[String]) -> bool {
     let split = |cell: &str| -> (String, Option<String>) {
         match cell.rsplit_once('@') {
             Some((name, epoch)) => (name.to_owned(), Some(epoch.to_owned())),

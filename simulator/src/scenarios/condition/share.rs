@@ -27,7 +27,7 @@ pub struct ShareIs {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<i64>,
     /// The number of records with each fate: `accepted`, `rejected`, `archived` (at the delivery limit), `skipped`,
-    /// `deleted`, `unfinished`, `aborted` or `before_start`.
+    /// `deleted`, `compacted`, `unfinished`, `aborted` or `before_start`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub records: Option<Table<u64>>,
     /// Some record has been delivered at least this often, by all leaders together.

@@ -173,7 +173,11 @@ impl Claim<ToldIs> for claim::Told {
 }
 
 impl TransactionStateWord {
-    pub(in crate::scenarios) fn value(self) -> TransactionState {
+    /// Returns the state of the coordinator.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn value(self) -> TransactionState {
         match self {
             TransactionStateWord::Empty => TransactionState::Empty,
             TransactionStateWord::Ongoing => TransactionState::Ongoing,

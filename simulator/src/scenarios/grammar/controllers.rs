@@ -58,14 +58,20 @@ impl JsonSchema for ControllerSettings {
 
 impl Cluster {
     /// Returns whether a broker is also a controller, if the cluster uses KRaft.
-    pub(crate) fn is_combined(&self, broker: &str) -> bool {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn is_combined(&self, broker: &str) -> bool {
         self.controllers == Some(Controllers::Combined)
             && self.brokers.0.get(broker).is_some()
             && (self.combined_brokers.is_empty() || self.combined_brokers.iter().any(|name| name == broker))
     }
 
     /// Returns the broker that starts first, so that it becomes the controller if a broker can.
-    pub(crate) fn first_to_start(&self) -> &str {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn first_to_start(&self) -> &str {
         let chosen = self.controller_at.as_ref().or(self.combined_brokers.first());
         chosen.unwrap_or(&self.brokers.0.0[0].0)
     }

@@ -30,6 +30,10 @@ pub enum Role {
     Follower(TopicPartition, usize),
     /// Refers to the node that is currently the active controller.
     Controller,
+    /// Refers to the broker that currently coordinates this group.
+    GroupCoordinator(String),
+    /// Refers to the broker that currently coordinates the transactions of this transactional id.
+    TransactionCoordinator(String),
     /// Refers to all brokers with this `broker.rack`.
     Rack(String),
     /// Refers to the nodes of two or more references, none of which is a list.
@@ -58,7 +62,19 @@ impl Role {
             return Ok(Role::Rack(text[RACK.len()..].to_owned()));
         }
         if let Some((part, of)) = lower.split_once(" of ").filter(|_| !lower.contains(SEPARATOR)) {
-            let partition = Partition::parse(&text[text.len() - of.len()..])?.0;
+            let of = &text[text.len() - of.len()..];
+            match part {
+                _ if part.ends_with("coordinator") && of.is_empty() => {
+                    return Err(format!("`{text}` lacks the name of a group or a transactional id"));
+                }
+                // Stories say "the coordinator of group billing".
+                "coordinator" | "group coordinator" => {
+                    return Ok(Role::GroupCoordinator(of.strip_prefix("group ").unwrap_or(of).to_owned()));
+                }
+                "transaction coordinator" => return Ok(Role::TransactionCoordinator(of.to_owned())),
+                _ => {}
+            }
+            let partition = Partition::parse(of)?.0;
             return match part {
                 "leader" => Ok(Role::Leader(partition)),
                 "follower" => Ok(Role::Follower(partition, 0)),
@@ -113,6 +129,8 @@ impl fmt::Display for Role {
             Role::Follower(partition, 0) => write!(f, "follower of {partition}"),
             Role::Follower(partition, _) => write!(f, "other follower of {partition}"),
             Role::Controller => f.pad("controller"),
+            Role::GroupCoordinator(group) => write!(f, "coordinator of {group}"),
+            Role::TransactionCoordinator(id) => write!(f, "transaction coordinator of {id}"),
             Role::Rack(rack) => f.pad(&format!("{RACK}{rack}")),
             Role::List(entries) => {
                 f.pad(&entries.iter().map(Role::to_string).collect::<Vec<_>>().join(SEPARATOR))
@@ -158,13 +176,14 @@ impl JsonSchema for Role {
         json_schema!({
             "type": ["string", "array"],
             "description": "A node, given by its name (broker-1, zookeeper, producer-1) or by its current role: \
-                controller, leader of orders-0, follower of orders-0, or other follower of orders-0 (the second \
-                running follower). A fault also takes a rack (rack a) or a list. In network faults of trial serve, \
+                controller, leader of orders-0, follower of orders-0, other follower of orders-0 (the second \
+                running follower), coordinator of GROUP, or transaction coordinator of TRANSACTIONAL_ID. A fault also takes a rack (rack a) or a list. In network faults of trial serve, \
                 client:ID is the real client with that client.id, and clients is all of them.",
             "pattern": format!(
-                "^([a-zA-Z][a-zA-Z0-9_-]*|client:.*|{} .+|({}) .+-[0-9]+)$",
+                "^([a-zA-Z][a-zA-Z0-9_-]*|client:.*|{} .+|({}) .+-[0-9]+|({}) .+)$",
                 any_case("rack"),
-                any_case("leader of|follower of|other follower of")
+                any_case("leader of|follower of|other follower of"),
+                any_case("coordinator of|group coordinator of|transaction coordinator of")
             ),
             "items": { "$ref": "#/$defs/Role" },
             "minItems": 1
@@ -179,7 +198,12 @@ mod tests {
     #[test]
     fn roles_print_as_they_are_parsed() {
         let names = ["broker-1", "zookeeper", "controller", "billing-app", "rack EU-1"];
-        for text in names.into_iter().chain(["leader of a-b-0", "other follower of a-b-0"]) {
+        for text in names.into_iter().chain([
+            "leader of a-b-0",
+            "other follower of a-b-0",
+            "coordinator of G of h",
+            "transaction coordinator of t",
+        ]) {
             assert_eq!(Role::parse(text).unwrap().to_string(), text);
         }
         let near = Role::parse("leadr of orders-0").unwrap_err();

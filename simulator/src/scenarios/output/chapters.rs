@@ -14,7 +14,7 @@ pub(super) struct Chapter {
 pub(super) const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "tour",
-        about: "ten lessons for readers who are new to Kafka",
+        about: "fourteen lessons for readers who are new to Kafka",
         order: &[
             "01-replicas",
             "02-high-watermark",
@@ -26,6 +26,10 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "08-transactions",
             "09-consumer-groups",
             "10-rebalance-livelock",
+            "11-keys",
+            "12-retention",
+            "13-consumer-protocol",
+            "14-share-groups",
         ],
     },
     Chapter {
@@ -61,6 +65,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "stop-replica-late",
             "topic-deletion-blocked",
             "request-for-old-broker-epoch",
+            "frozen-leader-delays-metadata",
         ],
     },
     Chapter {
@@ -200,6 +205,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "corrupt-segment",
             "recovered-not-flushed",
             "directory-not-synced",
+            "directory-lost-by-power-loss",
             "truncation-undone-by-power-loss",
             "stale-clean-shutdown-file",
             "leader-disk-fails",
@@ -361,6 +367,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "reused-offsets",
             "big-abort",
             "stale-leader-epoch",
+            "compacted-gap",
             "late-initialization",
             "start-inside-a-batch",
             "deleted-topic-stops-pruning",
@@ -400,6 +407,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "offsets-of-a-deleted-topic",
             "poll-skips-aborted-records",
             "commit-after-failed-send",
+            "thrown-send-is-committed",
             "init-times-out",
             "commit-times-out",
             "marker-without-a-leader",

@@ -278,6 +278,30 @@ pub(in crate::scenarios) fn notes(ready: &ValidScenario, era: &Era) -> Vec<Strin
     notes
 }
 
+impl InternalTopic {
+    fn spec(&self) -> TopicSpec {
+        let settings = self.settings.iter().map(|(name, value)| (name.clone(), Setting(value.clone())));
+        TopicSpec {
+            assignment: None,
+            partitions: Some(self.partitions),
+            replication_factor: Some(self.replicas),
+            settings: Table(settings.collect()),
+        }
+    }
+}
+
+/// Returns all topics that exist before the first step, in the order in which they are created.
+pub fn initial_topics(ready: &ValidScenario, era: &Era) -> Vec<(String, TopicSpec)> {
+    let mut topics = Vec::new();
+    for (name, spec) in &ready.scenario().cluster.topics.0 {
+        topics.push((name.clone(), declared(ready, era, name, spec).0));
+    }
+    for topic in Setup::of(ready, era).topics {
+        topics.push((topic.name.to_owned(), topic.spec()));
+    }
+    topics
+}
+
 impl Runner<'_> {
     /// Creates the internal topics that clients need and that the scenario file does not list. Returns their
     /// partitions.
@@ -287,14 +311,7 @@ impl Runner<'_> {
     ) -> Result<Vec<TopicPartition>, Stop> {
         let mut partitions = Vec::new();
         for topic in Setup::of(self.ready, self.era).topics {
-            let settings = topic.settings.into_iter().map(|(name, value)| (name, Setting(value)));
-            let spec = TopicSpec {
-                assignment: None,
-                partitions: Some(topic.partitions),
-                replication_factor: Some(topic.replicas),
-                settings: Table(settings.collect()),
-            };
-            self.operate(create_topic(topic.name, &spec), path)?;
+            self.operate(create_topic(topic.name, &topic.spec()), path)?;
             partitions.extend((0..topic.partitions).map(|number| TopicPartition::new(topic.name, number)));
         }
         Ok(partitions)

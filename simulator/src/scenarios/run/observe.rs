@@ -5,16 +5,19 @@
 
 use crate::base::nodes::{Process, Status};
 use crate::base::record_name;
+use crate::observers::outages::coordinator_partition;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
 use crate::simulation::external::MOST_CLIENT_IDS;
 use kafka::broker::replica::view::{ReplicaView, Role as ReplicaRole};
 use kafka::disk::{Disk, HEADER_LENGTH};
+use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, ControllerEpoch, DirectoryId, NodeId, TopicPartition, ZkVersion};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::inspect;
 use kafka::raft::Voter;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 
 /// A read-only view of a simulated cluster.
@@ -140,6 +143,8 @@ impl<'a> ClusterView<'a> {
                 Some(broker) => place(broker),
                 None => Err(Problem::new("there is no controller at this moment")),
             },
+            Role::GroupCoordinator(group) => self.coordinator(OFFSETS_TOPIC, group),
+            Role::TransactionCoordinator(id) => self.coordinator(TRANSACTION_STATE_TOPIC, id),
             Role::Leader(partition) => match self.leader(*partition) {
                 Some(broker) => place(broker),
                 None => Err(Problem::new(format!("partition {partition} has no leader at this moment"))
@@ -159,6 +164,16 @@ impl<'a> ClusterView<'a> {
                 })
             }
         }
+    }
+
+    /// Returns the leader of the partition of an internal topic that stores a group or a transactional id.
+    fn coordinator(self, topic: &str, id: &str) -> Result<NodeId, Problem> {
+        let missing =
+            |why: String| Problem::new(format!("`{id}` has no coordinator at this moment")).help(why);
+        let partition = coordinator_partition(&self.0.nodes, topic, id);
+        let partition = partition.ok_or_else(|| missing(format!("the topic {topic} does not exist")))?;
+        let leader = self.leader(partition).and_then(|broker| self.0.nodes.broker_node(broker));
+        leader.ok_or_else(|| missing(format!("{partition} has no leader")))
     }
 
     /// Describes which replicas of a partition are down.

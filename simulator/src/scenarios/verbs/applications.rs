@@ -22,7 +22,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// The default size in bytes of a generated record value.
-const SIZE: u32 = 100;
+pub const SIZE: u32 = 100;
 
 /// The `value` of a `produce` step.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
@@ -187,7 +187,10 @@ impl Produce {
 
     /// Returns the number and the value size of the records that this `produce` step generates: `count` records, or one
     /// tombstone of size 0. Returns `None` if the step generates no records.
-    fn nameless(&self) -> Option<(u64, u32)> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn nameless(&self) -> Option<(u64, u32)> {
         match self.sends_tombstone() {
             true => Some((1, 0)),
             false => self.count.map(|count| (count, self.size.unwrap_or(SIZE))),
@@ -195,7 +198,10 @@ impl Produce {
     }
 
     /// Returns the record values that the `produce` step gives explicitly, in `value` or `values`.
-    pub(crate) fn named(&self) -> impl Iterator<Item = &String> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn named(&self) -> impl Iterator<Item = &String> {
         self.single_value().into_iter().chain(self.values.iter().flatten())
     }
 
@@ -362,7 +368,10 @@ impl Workload {
 
     /// Returns how many times the producer of a `workload` step sends records. The second value is the JSON key that
     /// determines this number, `count` or `for`. Error messages point to that key.
-    fn sends(&self) -> (u64, &'static str) {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn sends(&self) -> (u64, &'static str) {
         match (self.count, self.during) {
             (Some(count), _) => (count, "count"),
             (None, during) => (during.map_or(0, |span| span.0.0.div_ceil(self.every.0.0.max(1))), "for"),

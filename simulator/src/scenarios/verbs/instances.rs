@@ -56,6 +56,7 @@ objects!(InstanceStep);
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Kind {
     Kill,
+    PowerOff,
     Stop,
     Pause,
     Add,
@@ -64,10 +65,15 @@ enum Kind {
 impl Step {
     /// Returns whether the step starts or disturbs the processes of the user's service or system.
     pub fn is_of_service(&self) -> bool {
-        use Step::{AddInstance, KillInstance, PauseInstance, Service, StopInstance};
+        use Step::{AddInstance, KillInstance, PauseInstance, PowerOffInstance, Service, StopInstance};
         matches!(
             self.bare(),
-            Service(_) | KillInstance(_) | StopInstance(_) | PauseInstance(_) | AddInstance(_)
+            Service(_)
+                | KillInstance(_)
+                | PowerOffInstance(_)
+                | StopInstance(_)
+                | PauseInstance(_)
+                | AddInstance(_)
         ) || self.at_server().is_some()
     }
 }
@@ -181,6 +187,7 @@ impl InstanceStep {
         let down_for = span.unwrap_or(RESTART_DELAY);
         let (verb, fault) = match kind {
             Kind::Kill => ("kill", InstanceFault::Kill { down_for }),
+            Kind::PowerOff => ("power off", InstanceFault::PowerOff { down_for }),
             Kind::Stop => ("stop", InstanceFault::Stop { down_for }),
             Kind::Pause => (
                 "pause",
@@ -234,4 +241,10 @@ macro_rules! instance_faults {
     )*};
 }
 
-instance_faults!(KillInstance: Kill, StopInstance: Stop, PauseInstance: Pause, AddInstance: Add);
+instance_faults!(
+    KillInstance: Kill,
+    PowerOffInstance: PowerOff,
+    StopInstance: Stop,
+    PauseInstance: Pause,
+    AddInstance: Add
+);

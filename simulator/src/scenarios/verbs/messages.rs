@@ -260,6 +260,7 @@ impl Step {
                 Some(&victim.name)
             }
             Step::KillInstance(step)
+            | Step::PowerOffInstance(step)
             | Step::StopInstance(step)
             | Step::PauseInstance(step)
             | Step::AddInstance(step) => Some(&step.name),

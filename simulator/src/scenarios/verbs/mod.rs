@@ -574,6 +574,9 @@ verbs! {
     /// Kills an `instance` of the service with all its child processes (SIGKILL), and starts it again after `for`.
     /// With `before` or `after`, the step waits for a request of that API.
     KillInstance(InstanceStep) = "kill_instance", Fault;
+    /// Kills an `instance` of the service, and loses writes to its `TRIAL_INSTANCE_DIR` that it has not synced, as a
+    /// power failure does. It is started again after `for`. Needs virtual time.
+    PowerOffInstance(InstanceStep) = "power_off_instance", Fault;
     /// Stops an `instance` of the service gracefully (SIGTERM), and kills it if it has not exited after 10 s. It is
     /// started again after `for`.
     StopInstance(InstanceStep) = "stop_instance", Fault;

@@ -27,6 +27,9 @@ use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// How long the feed waits at least for the members of a group to get their partitions.
+const TIME_TO_JOIN: Micros = Micros(30_000_000);
+
 /// The most records per second in each topic.
 pub const HIGHEST_RATE: u32 = 10_000;
 
@@ -366,7 +369,9 @@ impl Service {
         if self.system.is_some() && run.world.system.stage < Stage::Listening {
             return false;
         }
-        self.missing(run).is_none() || run.world.now() >= first_request + self.patience()
+        // A member that begins at `latest` would miss what is fed before its assignment, however short `catch_up` is.
+        let least = if run.world.client_timeouts.has_member { TIME_TO_JOIN } else { Micros::ZERO };
+        self.missing(run).is_none() || run.world.now() >= first_request + self.patience().max(least)
     }
 
     /// Returns what the service has not done yet although it has connected.

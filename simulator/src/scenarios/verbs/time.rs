@@ -22,7 +22,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// The default timeout of `run_until`.
-pub(in crate::scenarios) const PATIENCE: Micros = Micros(60_000_000);
+pub const PATIENCE: Micros = Micros(60_000_000);
 
 /// The argument of `run_until`: a condition and a timeout.
 #[derive(Clone, PartialEq, Debug)]

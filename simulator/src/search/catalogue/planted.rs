@@ -65,23 +65,38 @@ pub fn category_of(mutation: &str) -> BugCategory {
         .map_or(BugCategory::Replication, |planted| planted.wing)
 }
 
+/// One trial, without and with a planted bug.
+pub struct PlantedTrial {
+    pub sound: Question,
+    pub mutated: Question,
+    pub seed: u64,
+}
+
+impl PlantedTrial {
+    /// Returns `None` if there is no planted bug with this name.
+    pub fn of(release: Release, mutation: &str, trial: u64) -> Option<PlantedTrial> {
+        let Planted { rule, wing: category, .. } = all().find(|planted| planted.value.name == mutation)?;
+        let place = Place::of(category, trial);
+        let profile = match rule {
+            IN_GROUPS => Profile::Groups,
+            IN_SHARE_GROUPS => Profile::Share,
+            _ => category.fault_profiles()[place.profile],
+        };
+        let sound = question(release, profile);
+        let mut era = sound.era.clone();
+        era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
+        let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };
+        Some(PlantedTrial { sound, mutated, seed: place.seed() })
+    }
+}
+
 /// Runs one trial with a bug deliberately added to the simulated Kafka. Returns the replay line and the failures that
 /// occur only with the bug. Returns `None` if there are no such failures.
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
-    let Planted { rule, wing: category, .. } = all().find(|planted| planted.value.name == mutation)?;
-    let place = Place::of(category, trial);
-    let profile = match rule {
-        IN_GROUPS => Profile::Groups,
-        IN_SHARE_GROUPS => Profile::Share,
-        _ => category.fault_profiles()[place.profile],
-    };
-    let sound = question(release, profile);
-    let mut era = sound.era.clone();
-    era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
-    let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };
-    let outcome = mutated.searched_trial(place.seed()).0;
+    let PlantedTrial { sound, mutated, seed } = PlantedTrial::of(release, mutation, trial)?;
+    let outcome = mutated.searched_trial(seed).0;
     let failure = outcome.failure?;
-    let before = sound.trial(place.seed()).fails_by;
+    let before = sound.trial(seed).fails_by;
     let fresh: Vec<&'static str> =
         outcome.fails_by.into_iter().filter(|name| !before.contains(name)).collect();
     (!fresh.is_empty()).then_some((failure.line, fresh))

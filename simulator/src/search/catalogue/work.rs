@@ -13,6 +13,7 @@
 use super::category::BugCategory;
 use super::flaws::key_of;
 use super::results_file::{ReleaseResults, Unattributed};
+use crate::search::explore::extensions::Edition;
 use crate::search::explore::line::read;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::trial::{Outcome, Question};
@@ -77,10 +78,11 @@ pub fn round(category: BugCategory) -> u64 {
 ///
 /// - The periodic timers of all processes start from zero. Only in the `quorum` profile do they start at random
 ///   offsets.
+/// - The plans are those of the first [`Edition`].
 /// - The `everything` profile generates no scenarios with log retention or compaction.
 pub fn question(release: Release, profile: Profile) -> Question {
     let question = Question::new(Era::of(release), profile);
-    if profile == Profile::Quorum { question } else { question.simplified() }
+    if profile == Profile::Quorum { question.of_edition(Edition::First) } else { question.simplified() }
 }
 
 /// Runs the trial with number `trial` for a Kafka release. If it fails, searches for the cause.

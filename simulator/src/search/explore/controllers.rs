@@ -179,7 +179,7 @@ impl ControllerFaultBuilder<'_> {
             FaultKind::ControllerLosesDisk => {
                 let name = draw.of(4, self.names);
                 let most = (self.names.len() - 1) / 2;
-                if replaced.contains(&name) || replaced.len() < most {
+                if replaced.iter().filter(|other| **other != name).count() < most {
                     replaced.insert(name.clone());
                     let at = Role::Node(name);
                     self.now(Step::Kill(at.clone()));

@@ -81,6 +81,9 @@ const GUIDED: u16 = 0x1600;
 /// The first stream number of the profile `share`.
 const SHARE: u16 = 0x1700;
 
+/// The stream of random values for the checks at the end of a plan.
+const FINAL_CHECKS: u16 = 0x1800;
+
 impl Draws {
     /// Creates the source of random values for a seed.
     pub fn new(seed: u64) -> Draws {
@@ -113,6 +116,11 @@ impl Draws {
     /// Returns random values for one item of a plan with share groups.
     pub(super) fn of_share(&self, part: u16, ordinal: u32) -> Draw {
         self.stream(SHARE + part, ordinal)
+    }
+
+    /// Returns the random values for the checks at the end of a plan.
+    pub(super) fn of_final_checks(&self) -> Draw {
+        self.stream(FINAL_CHECKS, 0)
     }
 
     /// Returns random values for the guided search. `part` identifies what they are for, and each `ordinal` gives an

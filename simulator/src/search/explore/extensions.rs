@@ -10,12 +10,25 @@ use super::profile::{FaultKind, Profile};
 use super::quorum::has_quorum;
 use super::settings::Shape;
 use super::workload::Planned;
-use super::{controllers, extras, load, log, metadata, transactions, transforms};
+use super::{controllers, extras, final_checks, load, log, metadata, transactions, transforms};
 use crate::scenarios::cluster::Cluster;
 use crate::scenarios::step::Step;
-use kafka::era::Era;
+use kafka::era::{Era, Release};
 use kafka::time::Micros;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+
+/// The set of parts from which plans are generated. A saved corpus and the bug catalogue identify a plan by its seed,
+/// so they keep the edition that they were made with.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Edition {
+    /// The default of a file that names no edition.
+    #[default]
+    First,
+    /// Adds further extras, and the checks and writes of [`super::final_checks`].
+    Second,
+}
 
 /// A plan while it is being generated.
 pub(super) struct Draft<'a> {
@@ -25,6 +38,7 @@ pub(super) struct Draft<'a> {
     pub base: &'a BaseCluster,
     /// See [`super::trial::Question::mixes_in_retention`].
     pub mixes_in_retention: bool,
+    pub edition: Edition,
     pub cluster: Cluster,
     pub shape: Shape,
     /// The length of the period in which faults may start.
@@ -45,6 +59,8 @@ pub(super) struct Draft<'a> {
     pub cleanup: Vec<Step>,
     /// The liveness properties to check in addition to those of brokers and clients.
     pub liveness: Vec<String>,
+    /// The liveness properties that are not checked, because a fault of the plan never ends.
+    pub unchecked: Vec<&'static str>,
 }
 
 /// A part that only some plans have.
@@ -91,6 +107,31 @@ pub(super) const AFTER_FAULTS: &[Extension] = &[
         },
         add: log::mix_in,
     },
+    Extension {
+        applies: |plan| {
+            matches!(plan.profile, Profile::Groups | Profile::Transactions | Profile::Share)
+                && plan.edition >= Edition::Second
+                && plan.base.is_generated()
+                && plan.mixes_in_retention
+        },
+        add: log::mix_into_applications,
+    },
+    Extension {
+        applies: |plan| {
+            plan.edition >= Edition::Second && plan.profile != Profile::Load && plan.base.is_generated()
+        },
+        add: extras::mix_in_further,
+    },
+    Extension {
+        applies: |plan| {
+            plan.edition >= Edition::Second
+                && plan.profile != Profile::Load
+                && plan.base.is_generated()
+                && plan.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
+        },
+        add: extras::mix_in_rare_paths,
+    },
+    Extension { applies: |plan| plan.edition >= Edition::Second, add: final_checks::add },
     // This row comes last, because an extra may change the set of controllers.
     Extension { applies: |plan| plan.has_quorum(), add: controllers::add_recovery },
 ];

@@ -6,6 +6,7 @@
 //! refers the user to the scenario file in `found/`, which can still be replayed.
 
 use super::base_cluster::{BaseCluster, Own};
+use super::extensions::Edition;
 use super::plan::{self, GeneratedPlan};
 use super::profile::Profile;
 use super::trial::{Question, check_properties};
@@ -122,7 +123,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     }
     let words = words.iter().flat_map(|word| word.split_whitespace());
     let words = words.take_while(|word| !word.starts_with('#'));
-    for word in words.filter(|word| !matches!(*word, "trial" | "replay" | "shrink" | "why")) {
+    for word in words.filter(|word| !matches!(*word, "trial" | "trial-kafka" | "replay" | "shrink" | "why")) {
         let Some((key, value)) = word.split_once('=') else {
             return Err(Problem::new(format!("`{word}` does not belong in a `trial replay era=…` line"))
                 .help(format!("expected KEY=VALUE, where KEY is one of {keys}", keys = list(&KEYS))));
@@ -178,13 +179,14 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 
 impl Asked {
     /// Returns the parameters that generate the line's plan. A line does not say whether it comes from the bug
-    /// catalogue, so the catalogue's parameters are returned if they give the hash in `plan=`.
+    /// catalogue or from an earlier edition, so those parameters are returned if they give the hash in `plan=`.
     pub fn matching_question(&self) -> Question {
         let gives_hash = |question: &Question| {
             self.plan
                 .is_some_and(|wanted| plan::hash(&plan::generate(question, self.seed).0.scenario) == wanted)
         };
-        Some(self.question.clone().simplified()).filter(gives_hash).unwrap_or_else(|| self.question.clone())
+        let others = [self.question.clone().simplified(), self.question.clone().of_edition(Edition::First)];
+        others.into_iter().find(gives_hash).unwrap_or_else(|| self.question.clone())
     }
 
     /// Generates and validates the line's plan. [`Asked::check_plan`] tells whether it has the hash in `plan=`.

@@ -22,10 +22,11 @@ mod consumer_protocol;
 mod controllers;
 pub mod coverage;
 pub mod draw;
-mod extensions;
+pub(crate) mod extensions;
 mod extras;
 pub mod faults;
 pub mod figures;
+mod final_checks;
 pub mod found;
 mod groups;
 #[cfg(feature = "cli")]
@@ -49,3 +50,5 @@ mod transactions;
 mod transforms;
 pub mod trial;
 pub mod workload;
+
+pub use extensions::Edition;

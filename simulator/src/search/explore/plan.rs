@@ -55,6 +55,7 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
         profile,
         base,
         mixes_in_retention: question.mixes_in_retention,
+        edition: question.edition,
         budget: Budget::of(&shape, beyond),
         cluster,
         shape,
@@ -66,6 +67,7 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
         repairs: Vec::new(),
         cleanup: Vec::new(),
         liveness: Vec::new(),
+        unchecked: Vec::new(),
     };
     plan.extend(&draws, BEFORE_WORKLOAD);
     add_workload(&draws, &mut plan, own.as_ref());
@@ -73,7 +75,9 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
     add_faults(&draws, &mut plan);
     plan.extend(&draws, AFTER_FAULTS);
 
-    let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, .. } = plan;
+    let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, unchecked, .. } = plan;
+    let mut in_force = [heal::liveness(&shape), liveness].concat();
+    in_force.retain(|name| !unchecked.contains(&name.as_str()));
     let mut steps = in_order(planned, ends_at);
     if quorum::has_quorum(&cluster, era) {
         quorum::adapt_steps(&mut steps, era);
@@ -97,7 +101,7 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
         phases: question.phases,
         may_miss: true,
         rules: Table(question.rules.clone()),
-        in_force: [heal::liveness(&shape), liveness].concat(),
+        in_force,
         steps,
         what_if: Vec::new(),
         sees: Vec::new(),

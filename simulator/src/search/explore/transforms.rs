@@ -92,6 +92,20 @@ pub(super) fn add(
     planned
 }
 
+/// Sends batches of several records to the application, if the plan has it.
+pub(super) fn add_batches(plan: &mut Draft<'_>) {
+    if plan.cluster.topics.get(INPUT).is_none() {
+        return;
+    }
+    for number in 0..RECORDS {
+        let values = Some(["a", "b", "c"].map(|letter| format!("j{number}{letter}")).to_vec());
+        let to = Destination(TopicPartition::new(INPUT, 0));
+        let batch = Produce { to, key: None, values, ..produce(&plan.shape, 0, 0) };
+        plan.planned
+            .push((Micros(plan.window.0 / u64::from(RECORDS) * u64::from(number)), Step::Produce(batch)));
+    }
+}
+
 fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, cluster: &mut Cluster) {
     let mut reads = Table::default();
     set(&mut reads, "group.id", "x");

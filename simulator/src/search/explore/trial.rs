@@ -16,6 +16,7 @@ pub use crate::search::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
 use super::base_cluster::BaseCluster;
 use super::coverage::{Coverage, Moves};
+use super::extensions::Edition;
 use super::figures::SearchFigures;
 use super::line::{self, Line};
 use super::plan::{self, GeneratedPlan};
@@ -60,6 +61,7 @@ pub struct Question {
     pub phases: Phases,
     /// Whether some plans of the profile `everything` have retention and compaction.
     pub mixes_in_retention: bool,
+    pub edition: Edition,
 }
 
 /// The result of one trial.
@@ -163,12 +165,17 @@ impl Question {
             base: BaseCluster::default(),
             phases: Phases::Drawn,
             mixes_in_retention: true,
+            edition: Edition::Second,
         }
     }
 
     /// Returns the parameters with fixed timers and without added retention. The bug catalogue measures with these.
     pub fn simplified(self) -> Question {
-        Question { phases: Phases::Fixed, mixes_in_retention: false, ..self }
+        Question { phases: Phases::Fixed, mixes_in_retention: false, ..self.of_edition(Edition::First) }
+    }
+
+    pub fn of_edition(self, edition: Edition) -> Question {
+        Question { edition, ..self }
     }
 
     /// Parses the parameters of a search.

@@ -25,7 +25,7 @@ pub use list::KNOWN;
 use super::case::Case;
 use super::change::has_quorum;
 use super::evidence::Evidence;
-use crate::observers::checkers::Violation;
+use crate::observers::checkers::{PROPERTIES, PropertyKind, Violation};
 use crate::scenarios::run::Budget;
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -108,6 +108,14 @@ impl Known {
         self.evidence_in(case, violation, budget).is_some()
     }
 
+    /// Returns whether the flaw can be the cause of this failure. A flaw that only stops progress can prepare the
+    /// violation of a safety property, for example by keeping an ISR small. It is never the reason for it.
+    pub(super) fn can_cause(&self, failure: &str) -> bool {
+        let is_safety =
+            |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind != PropertyKind::Liveness);
+        !is_safety(failure) || self.violates.iter().any(|name| is_safety(name))
+    }
+
     /// Returns the known Kafka bug with this name.
     pub fn named(name: &str) -> Option<&'static Known> {
         KNOWN.iter().find(|known| known.name == name)
@@ -143,8 +151,7 @@ mod tests {
         for (index, known) in KNOWN.iter().enumerate() {
             assert!(KNOWN[..index].iter().all(|other| other.name != known.name), "{}", known.name);
             assert!(known.source.starts_with("KIP-") || known.source.starts_with("KAFKA-"), "{}", known.name);
-            let is_property =
-                |name: &&str| crate::observers::checkers::PROPERTIES.iter().any(|it| it.name == *name);
+            let is_property = |name: &&str| PROPERTIES.iter().any(|it| it.name == *name);
             assert!(known.violates.iter().all(is_property), "{}", known.name);
             assert!(Known::named(known.name).is_some() && known.about.ends_with('.'));
         }

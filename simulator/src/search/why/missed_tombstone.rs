@@ -93,13 +93,15 @@ pub(super) struct Observer {
     partition: TopicPartition,
     /// The tombstones and transaction markers that any replica has appended, by offset.
     endings: BTreeMap<Offset, Ended>,
+    /// The keys of the records that any replica has appended, with their offsets.
+    keys: BTreeSet<(Offset, Ended)>,
     /// The name of each broker that has a replica of the partition, and the state of that replica.
     replicas: BTreeMap<NodeId, (String, Replica)>,
 }
 
 impl Observer {
     pub(super) fn new(partition: TopicPartition) -> Observer {
-        Observer { partition, endings: BTreeMap::new(), replicas: BTreeMap::new() }
+        Observer { partition, endings: BTreeMap::new(), keys: BTreeSet::new(), replicas: BTreeMap::new() }
     }
 
     /// Reads the records that the partition's replicas have appended since the last call, to detect missed tombstones
@@ -123,6 +125,9 @@ impl Observer {
             }
             for batch in batches_from(world, node, view.log, replica.end) {
                 replica.append(&batch, &mut self.endings);
+                let records = batch.records().map_while(Result::ok);
+                self.keys
+                    .extend(records.filter_map(|record| Some((record.offset, Ended::Value(record.key?)))));
             }
             replica.skip_to(end, &self.endings);
         }
@@ -131,10 +136,15 @@ impl Observer {
     /// Describes a tombstone or transaction marker that a replica never copied, for the failure report. Returns `None`
     /// if no replica missed one.
     ///
-    /// A missed tombstone does not count if the replica has a later non-transactional record with the same key.
-    pub(super) fn evidence(&self) -> Option<String> {
+    /// A missed tombstone does not count if the replica has a later non-transactional record with the same key. With
+    /// `differing`, it must have the key of the record at that offset. A missed marker can affect any key.
+    pub(super) fn evidence(&self, differing: Option<Offset>) -> Option<String> {
+        let is_related = |ended: &Ended| {
+            matches!(ended, Ended::Transaction(_))
+                || differing.is_none_or(|at| self.keys.contains(&(at, ended.clone())))
+        };
         self.replicas.values().find_map(|(broker, replica)| {
-            let (ended, offset) = replica.missed.iter().next()?;
+            let (ended, offset) = replica.missed.iter().find(|(ended, _)| is_related(ended))?;
             let tombstone_or_marker = match ended {
                 Ended::Value(key) => {
                     format!("tombstone of the key {key}", key = String::from_utf8_lossy(key))

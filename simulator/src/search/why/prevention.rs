@@ -16,20 +16,34 @@ use kafka::era::{Era, Release};
 /// The flush also hides other bugs that depend on the loss of unflushed records. An example is a log recovery that
 /// accepts a partial record. The flush does not hide a bug that truncates an intact log.
 pub(super) fn written_back(case: &Case) -> Option<Case> {
-    if keeps_eligible(case) { None } else { written_back_by(case, false) }
+    if keeps_eligible(case) == Some(true) { None } else { written_back_by(case, false) }
 }
 
 /// Changes the test case so that each broker flushes its page cache before a power loss (see [`written_back`]). Returns
-/// `None` unless the cluster uses eligible leader replicas.
+/// `None` if the cluster never uses eligible leader replicas.
 pub(super) fn last_leader_written_back(case: &Case) -> Option<Case> {
-    if keeps_eligible(case) { written_back_by(case, false) } else { None }
+    if keeps_eligible(case) == Some(false) { None } else { written_back_by(case, false) }
 }
 
-/// Returns whether the test case's cluster uses eligible leader replicas (KIP-966), which is assumed for KRaft clusters
-/// from Kafka 4.1 on. The function recognizes those releases by a fix that came with 4.1: the controller elects the
-/// last known leader only if that broker is unfenced (KAFKA-19522).
-fn keeps_eligible(case: &Case) -> bool {
-    has_quorum(case) && rules_of(case).values().contains(&("last-known-leader", "if-alive"))
+/// Returns whether the test case's cluster uses eligible leader replicas (KIP-966), which is the default of KRaft
+/// clusters from Kafka 4.1 on. The function recognizes those releases by a fix that came with 4.1: the controller
+/// elects the last known leader only if that broker is unfenced (KAFKA-19522).
+///
+/// Returns `None` if only the run shows it: a step changes the feature, or its default may be that of another release.
+fn keeps_eligible(case: &Case) -> Option<bool> {
+    const FEATURE: &str = "eligible.leader.replicas.version";
+    let cluster = &case.plan.cluster;
+    if !has_quorum(case) {
+        return Some(false);
+    }
+    if without_steps(case, |step| matches!(step, Step::SetFeature(set) if set.feature == FEATURE)).is_some() {
+        return None;
+    }
+    match cluster.features.get(FEATURE) {
+        Some(Setting(level)) => Some(level != "0"),
+        None if cluster.features.get("metadata.version").is_some() || !cluster.eras.is_empty() => None,
+        None => Some(rules_of(case).values().contains(&("last-known-leader", "if-alive"))),
+    }
 }
 
 /// Like [`written_back`], but for the controllers of a KRaft quorum: makes them flush the page cache before each power

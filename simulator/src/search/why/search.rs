@@ -322,8 +322,11 @@ impl<'a> Search<'a> {
         let scope = Scope::of(self.left[0]);
         let mut changes = later(self.base);
         changes.retain(|change| scope.depends_on(change.subject()));
-        let applies =
-            |known: &&Known| scope.depends_on(known.subject) && known.prevented_in(self.base).is_some();
+        let applies = |known: &&Known| {
+            scope.depends_on(known.subject)
+                && known.can_cause(self.left[0])
+                && known.prevented_in(self.base).is_some()
+        };
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
         let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
         self.by_kip_447(&changes)

@@ -2,7 +2,8 @@
 //!
 //! Requests are applied one at a time in arrival order, as under Kafka's `replicaStateChangeLock`. A request that
 //! creates a log waits until the topic's config has been read from ZooKeeper (rule `unread-settings`). A request that
-//! changes a replica waits for that replica's pending ISR write. Later requests wait behind it.
+//! changes a replica waits for that replica's pending ISR write. Later requests wait behind it. Old releases also
+//! wait for the fetchers that a request has left without partitions (rule `fetcher-shutdown`).
 //!
 //! The broker refuses a whole request if its controller epoch or broker epoch is stale (rule `broker-epoch`).
 //!
@@ -55,6 +56,10 @@ pub struct Control {
     /// The last request from the controller that the broker has applied.
     pub last: CarriedOut,
     waiting: VecDeque<QueuedRequest>,
+    /// Whether a request waits for a fetcher to end (rule `fetcher-shutdown`).
+    awaits_fetcher: bool,
+    /// The response to a LeaderAndIsr request that is applied, and that waits for a fetcher to end.
+    unsent: Option<Box<(ReplyTo, Response)>>,
 }
 
 /// The last request from the controller (LeaderAndIsr, StopReplica or UpdateMetadata) that a broker has applied.
@@ -96,6 +101,8 @@ impl Control {
             controller_epoch: ControllerEpoch(0),
             last: CarriedOut::default(),
             waiting: VecDeque::new(),
+            awaits_fetcher: false,
+            unsent: None,
         }
     }
 
@@ -151,6 +158,10 @@ impl ZooKeeperControl {
     /// wait for a topic config or a lock.
     pub(super) fn apply_control_requests(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(first) = self.requests.waiting.front() {
+            let needs_fetchers = !matches!(first.request, Request::UpdateMetadata(_));
+            if self.requests.unsent.is_some() || self.requests.awaits_fetcher && needs_fetchers {
+                return;
+            }
             if first.missing.is_none() {
                 let topics = match &first.request {
                     Request::LeaderAndIsr(request) => self.unread_topics(request, data),
@@ -169,14 +180,38 @@ impl ZooKeeperControl {
                 return;
             }
             let Some(ready) = self.requests.waiting.pop_front() else { return };
+            // StopReplica is answered before the idle fetchers are shut down.
+            let is_answered_last = matches!(ready.request, Request::LeaderAndIsr(_));
             let response = match ready.request {
                 Request::LeaderAndIsr(request) => self.on_leader_and_isr(request, &ready.unread, data, env),
                 Request::StopReplica(request) => self.on_stop_replica(request, data, env).into(),
                 Request::UpdateMetadata(request) => self.on_update_metadata(request, data, env).into(),
                 other => unreachable!("{:?} is not a control request", other.api()),
             };
-            env.reply(ready.reply_to, response);
+            self.requests.awaits_fetcher |= data.fetchers.is_stopping();
+            if self.requests.awaits_fetcher && is_answered_last {
+                self.requests.unsent = Some(Box::new((ready.reply_to, response)));
+            } else {
+                env.reply(ready.reply_to, response);
+            }
         }
+    }
+
+    /// Continues with the controller's requests once the fetchers that they wait for have ended.
+    pub(in crate::broker) fn continue_after_fetchers(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        if !self.requests.awaits_fetcher {
+            return;
+        }
+        data.fetchers.shut_down_idle(env);
+        if data.fetchers.is_stopping() || self.is_closing() {
+            return;
+        }
+        self.requests.awaits_fetcher = false;
+        if let Some(unsent) = self.requests.unsent.take() {
+            let (reply_to, response) = *unsent;
+            env.reply(reply_to, response);
+        }
+        self.apply_control_requests(data, env);
     }
 
     /// Returns the topics whose configs must be read before this request is applied: those for which it creates a log.

@@ -235,20 +235,23 @@ impl Checks {
         }
         for AcknowledgedSend { send, at, offsets, fate, removed } in audit.records.acknowledged() {
             let Some(indexes) = behind.get(&send.partition) else { continue };
-            let log_start = match (fate, removed) {
-                (RecordFate::Kept | RecordFate::Waiting | RecordFate::Open, _) => Offset::ZERO,
-                (RecordFate::KeptFrom(start), _) => *start,
-                (RecordFate::Expired(_), _) | (RecordFate::Deleted(_), None) => Offset(i64::MAX),
+            let log_start = match fate {
+                RecordFate::Kept | RecordFate::Waiting | RecordFate::Open => Offset::ZERO,
+                RecordFate::KeptFrom(start) => *start,
+                RecordFate::Expired(_) | RecordFate::Deleted(_) => Offset(i64::MAX),
                 _ => continue,
             };
             let compacted =
                 removed.filter(|removed| !removed.cause.is_retention()).map_or(0, |removed| removed.records);
             let remaining = (send.count as u64).saturating_sub(compacted);
-            let records = Acknowledged { offsets, log_start, remaining, sent_at: send.at, at };
+            let parts = self.not_compacted(send, offsets);
             for index in indexes {
                 let reader = &mut readers[*index];
                 if *fate != RecordFate::Open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
-                    reader.add(send.partition, &records, now);
+                    for offsets in parts.iter().map(|&(from, to)| from..to) {
+                        let records = Acknowledged { offsets, log_start, remaining, sent_at: send.at, at };
+                        reader.add(send.partition, &records, now);
+                    }
                 }
             }
         }
@@ -257,8 +260,11 @@ impl Checks {
     fn figures_of(&self, mut reader: ReaderAtEnd<'_>, seen: &Observations<'_>) -> ReaderFigures {
         for (partition, backlog) in &reader.backlogs {
             if let Some(((first, _), log)) = backlog.oldest.zip(self.history.get(*partition)) {
+                // Lag counts offsets, also those whose records compaction has removed.
+                let is_compacted = self.history.cleanups.get(*partition).is_some_and(|it| it.is_compacted());
+                let least = if is_compacted { log.deleted } else { first };
                 let next =
-                    reader.measurements.partitions.get(partition).map_or(first, |it| it.next.max(first));
+                    reader.measurements.partitions.get(partition).map_or(first, |it| it.next.max(least));
                 reader.measurements.on_lag(*partition, log.committed_end() - next);
             }
         }
@@ -297,7 +303,7 @@ struct Acknowledged {
     offsets: Range<Offset>,
     /// The offset below which the records are deleted.
     log_start: Offset,
-    /// The number of records that compaction has not removed. Which offsets they have is not known.
+    /// The number of records that compaction has not removed. With `acks=0`, their offsets are not known.
     remaining: u64,
     sent_at: Time,
     at: Time,

@@ -246,8 +246,11 @@ impl ClientResults {
         let given = self.given.entry((node, *partition)).or_insert_with(begin);
         if given.is_of_deleted_topic {
             *given = begin();
-            let records =
-                committed_log.committed.iter().map(|old| old.batch).filter(|batch| !batch.is_control);
+            let cleanup = checks.history.cleanups.get(*partition);
+            let batches = committed_log.committed.iter().map(|old| old.batch);
+            let records = batches.filter(|batch| {
+                !batch.is_control && cleanup.is_none_or(|it| !it.cleaned.contains_key(batch))
+            });
             let mut offsets = records.flat_map(|batch| batch.base_offset.0..=batch.last_offset.0).map(Offset);
             let skipped = offsets.find(|offset| committed_log.deleted <= *offset && offset < from);
             self.gaps.extend(skipped.map(|offset| (*partition, offset)));

@@ -81,6 +81,20 @@ impl CommittedLog {
         committed.or_else(lost).map_or(self.min_insync_replicas, |old| old.minimum)
     }
 
+    /// Called before the partition gets the replicas `assigned`. A replica that is added has no records yet, so the
+    /// committed records are guaranteed no more copies than the partition has had replicas until now.
+    pub(super) fn limit_guarantee_before(&mut self, assigned: &[BrokerId]) {
+        let replicas = self.state.as_ref().map_or(0, |state| state.assigned.len());
+        if replicas == 0 || assigned.len() <= replicas {
+            return;
+        }
+        self.lowest_minimum = self.lowest_minimum.min(replicas);
+        for index in 0..self.committed.len() {
+            let committed = self.committed.get_mut(index).expect("the index is in the list");
+            committed.minimum = committed.minimum.min(replicas);
+        }
+    }
+
     /// Returns whether a loss of data on `machines` is more than a record is guaranteed to survive. They must number at
     /// least `minimum`, or have all replicas: a reassignment can leave fewer replicas than `min.insync.replicas`.
     fn exceeds_guarantee(&self, machines: &BTreeSet<NodeId>, minimum: usize) -> bool {

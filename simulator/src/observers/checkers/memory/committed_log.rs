@@ -89,7 +89,8 @@ pub struct Committed {
     pub at: Time,
     /// The leader whose high watermark passed the batch.
     pub by: NodeId,
-    /// `min.insync.replicas` when the batch was committed: its guaranteed number of copies, despite later changes.
+    /// The batch's guaranteed number of copies: `min.insync.replicas` when it was committed, despite later changes of
+    /// that setting. It is lower once the partition has had fewer replicas.
     pub minimum: usize,
 }
 
@@ -192,8 +193,8 @@ pub struct CommittedLog {
     pub damaged: BTreeSet<NodeId>,
     /// The most recent leader's value of `min.insync.replicas`.
     pub min_insync_replicas: usize,
-    /// The lowest `min.insync.replicas` that any leader of the partition has had. Every committed record was guaranteed
-    /// at least this many copies.
+    /// The number of copies that every committed record is guaranteed: the lowest `min.insync.replicas` that any leader
+    /// of the partition has had, or the lowest number of replicas.
     pub lowest_minimum: usize,
     /// Every batch that any replica has had, with the batch that preceded it in that replica's log. Sorted by offset
     /// and then by leader epoch. Batches that retention has deleted are eventually removed from this list.

@@ -89,6 +89,14 @@ pub struct History {
 }
 
 impl History {
+    /// Returns whether the current leader still has a record that the cleaner of some replica has removed.
+    pub(crate) fn leader_stores(&self, partition: TopicPartition, batch: &BatchInfo, offset: Offset) -> bool {
+        let Some((log, cleanup)) = self.get(partition).zip(self.cleanups.get(partition)) else {
+            return false;
+        };
+        log.current_leader().is_some_and(|leader| cleanup.stores(&log.replicas[leader], batch, offset))
+    }
+
     /// Returns every known partition.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
         self.committed_logs.keys()
@@ -281,6 +289,7 @@ impl History {
                 committed_log.unclean = Some(state.leader_epoch);
                 committed_log.unclean_pending = true;
             }
+            committed_log.limit_guarantee_before(&assigned);
             committed_log.state = Some(StateSeen {
                 leader: state.leader,
                 leader_epoch: state.leader_epoch,
@@ -618,7 +627,7 @@ impl History {
 
 /// Returns whether an unclean election is allowed: by an operator's command, or by `unclean.leader.election.enable` in
 /// the topic's settings or in the defaults of a running broker or KRaft controller.
-fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
+pub(in crate::observers::checkers) fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
     let allows = |slot: &NodeSlot| matches!(&*slot.process, Process::Operator(operator) if operator.has_allowed_loss(partition));
     if nodes.slots.iter().any(allows) {
         return true;

@@ -253,6 +253,17 @@ impl Transactions {
         }
     }
 
+    /// Returns whether a producer has a `transactional.id`.
+    pub(in crate::observers::checkers) fn is_transactional(&self, producer: NodeId) -> bool {
+        self.applications.contains_key(&producer)
+    }
+
+    /// Called when `send()` has thrown because no transaction was in progress, but has buffered its records. Any
+    /// transaction may then write them.
+    pub(in crate::observers::checkers) fn on_send_outside(&mut self, send: SendId) {
+        Arc::make_mut(&mut self.of_send).remove(&send);
+    }
+
     fn on_call(&mut self, producer: NodeId, command: &TransactionCommand) {
         self.now += 1;
         let now = self.now;

@@ -13,6 +13,7 @@ use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
+use kafka::consumer::record_ranges;
 use kafka::consumer::work::RecordRange;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -130,10 +131,10 @@ impl AtLeastOnce {
                 Arc::make_mut(&mut self.pending_seeks).remove(&(node, partition));
                 done.add(up_to..records.start.max(up_to));
             }
-            // Transaction markers and aborted records need no processing.
+            // Transaction markers, aborted records and records that compaction has removed need no processing.
             let mut next = records.start;
-            for header in batches.iter().map(|batch| &batch.header) {
-                let given = header.base_offset.0.max(next)..header.next_offset().0.min(records.end);
+            for offsets in batches.iter().flat_map(|batch| record_ranges(batch, Offset(records.start))) {
+                let given = offsets.start.0.max(next)..offsets.end.0.min(records.end);
                 if given.is_empty() {
                     continue;
                 }
@@ -253,6 +254,12 @@ impl AtLeastOnce {
             if of == key {
                 open = open.into_iter().flat_map(|gap| without(gap, held)).collect();
             }
+        }
+        // A record that compaction has removed was replaced by a later one, and nobody has to process it.
+        if let Some(cleanup) = history.cleanups.get(*partition) {
+            let is_removed =
+                |at| cleanup.compacted.range((Offset(at), 0)..(Offset(at + 1), 0)).next().is_some();
+            open.retain(|gap| !gap.clone().all(is_removed));
         }
         for gap in open {
             let Range { start, end } = gap;

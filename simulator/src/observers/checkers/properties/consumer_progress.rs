@@ -3,7 +3,7 @@
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Process};
-use crate::observers::checkers::deletion::writes_to_deleted_topic;
+use crate::observers::checkers::excuse::is_blocked_transform;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::{GroupsSeen, led_offsets_partition, members};
 use crate::observers::checkers::memory::history::History;
@@ -29,7 +29,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "a group need not make progress if: processing takes longer than 30 seconds; the partition has \
          no leader; the group has no coordinator; all its applications have stopped; the partition's owner \
-         has processed all records; or the group writes its output to a deleted topic",
+         has processed all records; or the group writes its output to a deleted or unavailable topic",
 };
 
 /// How long a group may lag in a partition without committing a new offset before `consumer-progress` is violated.
@@ -45,7 +45,7 @@ pub(in crate::observers::checkers) fn finish(
         if led_offsets_partition(history, context.nodes, name).is_none() {
             continue;
         }
-        if writes_to_deleted_topic(name, history, context) {
+        if is_blocked_transform(name, history, context) {
             continue;
         }
         let mut members = members(context.nodes, name);

@@ -3,8 +3,7 @@
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
-use crate::observers::checkers::deletion::writes_to_deleted_topic;
-use crate::observers::checkers::excuse::knows_nobody;
+use crate::observers::checkers::excuse::{is_blocked_transform, knows_nobody};
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use kafka::consumer::member::Member;
@@ -22,7 +21,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "a consumer need not catch up if: the partition has no leader; every broker that the consumer \
          knows is down; its group has no coordinator; its application has stopped; or its application writes \
-         its output to a deleted topic",
+         its output to a deleted or unavailable topic, or waits for a transaction coordinator that cannot write",
 };
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -34,11 +33,11 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         }
         // A group member need not keep reading in three cases.
         // - Its `poll` threw a fatal exception.
-        // - Its application is blocked writing to a deleted topic.
+        // - Its application cannot finish its transaction.
         // - Its group has no coordinator, so the member may wait forever for an offset commit.
         let stays = |member: &Member| {
             member.application.has_ended()
-                || writes_to_deleted_topic(member.membership.group(), history, context)
+                || is_blocked_transform(member.membership.group(), history, context)
                 || led_offsets_partition(history, nodes, member.membership.group()).is_none()
         };
         if consumer.member().is_some_and(stays) {

@@ -1,22 +1,24 @@
 //! `derived-state`: what a node keeps in memory equals what it can recompute from its logs.
 //!
 //! A wrong index entry, producer state or coordinator cache may reach a client only much later, or only after another
-//! fault. This property reports it at the end of the run. The comparisons are in the core's files `invariants.rs`.
+//! fault. This property compares all state at the end of the run, and samples it before then (`rebuilds.rs`). The
+//! comparisons are in the core's files `invariants.rs`.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::base::nodes::Status;
 use crate::engine::disk::SimDisk;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::quorum_seen::QuorumSeen;
 use kafka::era::Release;
-use kafka::ids::{NodeId, Offset};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::raft::metadata_log::MetadataLog;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::derived_state as usize,
     name: "derived-state",
-    claim: "at the end of the run, the indexes, producer state, aborted transactions and last stable offset of each \
-         replica agree with its batches, and the state of each coordinator and of the controller agrees with its log",
+    claim: "the files, indexes, producer state, aborted transactions and last stable offset of each replica agree \
+         with its batches, the state of each coordinator and controller agrees with its log, and deleted files are \
+         gone or scheduled for removal. This is checked at the end of the run, and for a sample of the restarts, \
+         truncations, elections and other changes before then",
     broken: "a node's state does not follow from its log",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -34,35 +36,55 @@ pub(in crate::observers::checkers) fn finish(
     disk_of: Disks<'_>,
     context: &mut Context<'_>,
 ) {
-    if !context.in_force(&INFO) {
+    let nodes = context.nodes;
+    for (node, broker) in nodes.brokers() {
+        check_replicas(node, &broker.partitions(), history, disk_of(node), context);
+    }
+    for (node, _) in nodes.controllers() {
+        check_controller(node, quorum, disk_of(node), context);
+    }
+}
+
+/// Checks some replicas of a broker, and its log directories.
+pub(in crate::observers::checkers) fn check_replicas(
+    node: NodeId,
+    partitions: &[TopicPartition],
+    history: &History,
+    disk: &SimDisk,
+    context: &mut Context<'_>,
+) {
+    let Some(broker) = context.nodes.broker(node).filter(|broker| !broker.is_closing()) else { return };
+    if !context.in_force(&INFO) || !disk.is_readable() {
         return;
     }
-    let nodes = context.nodes;
-    let mut differences = Vec::new();
-    for (node, broker) in nodes.brokers().filter(|(node, _)| nodes.slot(*node).status != Status::Down) {
-        let disk = disk_of(node);
-        if !disk.is_readable() || !broker.is_serving() {
-            continue;
-        }
-        let mut disk = disk.clone();
-        for partition in broker.partitions() {
-            if history.get(partition).is_some_and(|committed_log| !committed_log.damaged.contains(&node)) {
-                let difference = broker.check_derived_state(partition, &mut disk).err();
-                differences.extend(difference.map(|difference| (node, partition, difference)));
-            }
-        }
+    let mut disk = disk.clone();
+    let is_intact =
+        |partition: TopicPartition| history.get(partition).is_some_and(|it| !it.damaged.contains(&node));
+    for partition in partitions.iter().copied().filter(|partition| is_intact(*partition)) {
+        report(node, partition, broker.check_derived_state(partition, &mut disk), context);
     }
-    for (node, _) in nodes.controllers().filter(|(node, _)| !quorum.is_damaged(*node)) {
-        let Some((controller, raft)) = nodes.quorum_controller(node).filter(|_| disk_of(node).is_readable())
-        else {
-            continue;
-        };
-        let checked =
-            raft.check_derived_state(&mut disk_of(node).clone()).and(controller.check_derived_state());
-        differences.extend(checked.err().map(|difference| (node, MetadataLog::partition(), difference)));
+    // A forgotten directory has no replica, so the violation names the broker's first partition.
+    if let Some(first) = partitions.first().filter(|_| partitions.len() == broker.partitions().len()) {
+        report(node, *first, broker.check_log_directories(&mut disk), context);
     }
-    for (node, partition, difference) in differences {
-        let line = format!("{partition} on {}: {difference}.", nodes.name(node));
+}
+
+pub(in crate::observers::checkers) fn check_controller(
+    node: NodeId,
+    quorum: &QuorumSeen,
+    disk: &SimDisk,
+    context: &mut Context<'_>,
+) {
+    let Some((controller, raft)) = context.nodes.quorum_controller(node) else { return };
+    if context.in_force(&INFO) && disk.is_readable() && !quorum.is_damaged(node) {
+        let checked = raft.check_derived_state(&mut disk.clone()).and(controller.check_derived_state());
+        report(node, MetadataLog::partition(), checked, context);
+    }
+}
+
+fn report(node: NodeId, partition: TopicPartition, checked: Result<(), String>, context: &mut Context<'_>) {
+    if let Err(difference) = checked {
+        let line = format!("{partition} on {}: {difference}.", context.nodes.name(node));
         context.find_in(&INFO, partition, Offset::ZERO, || vec![line]);
     }
 }

@@ -1,7 +1,7 @@
 //! `group-converges`: a consumer group becomes stable once no member joins or leaves.
 
 use super::{Context, PropertyInfo, PropertyKind};
-use crate::observers::checkers::deletion::writes_to_deleted_topic;
+use crate::observers::checkers::excuse::is_blocked_transform;
 use crate::observers::checkers::memory::groups_seen::{GroupsSeen, current, led_offsets_partition};
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -20,7 +20,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply to: a group whose members change in the last 15 seconds of the \
          run; a group without a coordinator; a consume-transform-produce application whose output topic is \
-         deleted",
+         deleted or unavailable",
 };
 
 /// How long a consumer group must have gone without a rebalance at the end of the run to count as stable.
@@ -37,7 +37,7 @@ pub(in crate::observers::checkers) fn finish(
             continue;
         };
         if has_converged(group.state(), seen.since, context.at)
-            || writes_to_deleted_topic(group_id, history, context)
+            || is_blocked_transform(group_id, history, context)
         {
             continue;
         }

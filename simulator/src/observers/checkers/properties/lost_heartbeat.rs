@@ -19,7 +19,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::new(4, 0, 0),
     source: "KIP-848",
     excused: "Kafka refuses a static member whose first response is lost with UNRELEASED_INSTANCE_ID, which is not \
-         reported here. The property is not checked after __consumer_offsets has lost committed records",
+         reported here. The property is not checked after __consumer_offsets has lost committed records or has \
+         had an unclean leader election",
 };
 
 /// Checks why a member was last fenced, when its application learns that it has lost or got partitions.
@@ -33,10 +34,11 @@ pub(in crate::observers::checkers) fn on_delivery(
     let Delivery::Rebalanced(_) = delivery else { return };
     let Some(own) = context.nodes.member(node).map(|member| &member.membership) else { return };
     let Some(fenced) = own.last_fenced_epoch().filter(|fenced| fenced.failed_heartbeats == 1) else { return };
-    let Some(log) = offsets_partition(history, context.nodes, own.group()).filter(|log| log.lost.is_empty())
-    else {
+    let Some(log) = offsets_partition(history, context.nodes, own.group()) else { return };
+    // A leader that an unclean election has replaced can go on alone, and give out epochs that its successor lacks.
+    if !log.lost.is_empty() || log.unclean.is_some() {
         return;
-    };
+    }
     // A delayed request of a static member to leave is another reason for the error.
     let known =
         current(context.nodes, own.group()).and_then(|group| group.consumer?.members.get(own.generation().0));

@@ -151,8 +151,8 @@ impl NoSilentGap {
                 if kept_position {
                     *reader = Reader::beginning_at(*from, committed_log.rewrites);
                 }
-                let skipped =
-                    kept_position.then(|| first_record(committed_log)).flatten().filter(|first| first < from);
+                let first = kept_position.then(|| first_record(committed_log, history));
+                let skipped = first.flatten().filter(|first| first < from);
                 if let Some(gap) = skipped.or(reader.poll(
                     *from,
                     *position,
@@ -302,9 +302,11 @@ impl Reader {
 }
 
 /// Returns the offset of the first committed record that neither DeleteRecords nor retention has deleted. Transaction
-/// markers are ignored.
-fn first_record(committed_log: &CommittedLog) -> Option<Offset> {
-    let mut batches = committed_log.committed.iter().map(|committed| &committed.batch);
+/// markers and the batches that compaction has changed are ignored.
+fn first_record(committed_log: &CommittedLog, history: &History) -> Option<Offset> {
+    let cleanup = history.cleanups.get(committed_log.partition);
+    let batches = committed_log.committed.iter().map(|committed| &committed.batch);
+    let mut batches = batches.filter(|batch| cleanup.is_none_or(|it| !it.cleaned.contains_key(batch)));
     let first = batches.find(|batch| !batch.is_control && batch.last_offset >= committed_log.deleted)?;
     Some(first.base_offset.max(committed_log.deleted))
 }

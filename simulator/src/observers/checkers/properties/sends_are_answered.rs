@@ -1,7 +1,7 @@
 //! `sends-are-answered`: once the cluster is stable, every `send()` call has been acknowledged or has failed.
 
 use super::stable_offset_arrives::coordinators_can_write;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyInfo, PropertyKind, writes_succeed};
 use crate::base::nodes::Status;
 use crate::observers::checkers::excuse::{is_below_minimum, knows_nobody};
 use crate::observers::checkers::ledger::Outcome;
@@ -45,6 +45,10 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
         |committed_log: &CommittedLog| is_below_minimum(committed_log, nodes) && gets_markers(committed_log);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
+        // A producer that never gives up may wait for a partition without a leader, which that property allows for.
+        if context.in_force(&writes_succeed::INFO) && ledger.still_retries(send.producer, context.at) {
+            continue;
+        }
         // A `send()` call to a deleted topic blocks, and the same producer's later calls may wait behind it. Do not
         // report the blocked calls as unanswered.
         if history.is_being_deleted(send.partition.topic, nodes) {

@@ -5,7 +5,7 @@
 
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Status};
-use crate::observers::checkers::excuse::is_below_minimum;
+use crate::observers::checkers::excuse::{can_write, is_below_minimum};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -30,9 +30,7 @@ pub(in crate::observers::checkers) fn coordinators_can_write(history: &History, 
     let mut own = history
         .committed_logs()
         .filter(|committed_log| committed_log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
-    own.all(|committed_log| {
-        committed_log.current_leader().is_some() && !is_below_minimum(committed_log, nodes)
-    })
+    own.all(|committed_log| can_write(committed_log, nodes))
 }
 
 /// Returns the last stable offset of the partition's current leader, if there is one.

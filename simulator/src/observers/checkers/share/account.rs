@@ -4,12 +4,14 @@ use super::leaders::may_be_aborted;
 use super::properties::{share_no_skip, share_progress};
 use super::{PartitionSeen, SharesSeen, offsets_in_words};
 use crate::base::nodes::{Nodes, Process, Status};
+use crate::observers::checkers::audit::RemovalCause;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::{Checks, Context};
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::{Collect, SharedSort};
 use kafka::consumer::share::ShareConsumer;
 use kafka::ids::{Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
 use kafka::share::{AcknowledgeType, RecordState, StateCause};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
@@ -26,8 +28,10 @@ pub enum Fate {
     Skipped,
     /// It was archived at the delivery limit.
     Exhausted,
-    /// It was removed from the log before it was finished.
+    /// It was deleted from the log before it was finished.
     Deleted,
+    /// Compaction removed it before it was finished, which is no loss.
+    Compacted,
     Accepted,
     Rejected,
     /// It has not been delivered, or is in flight.
@@ -39,9 +43,9 @@ pub enum Fate {
 }
 
 impl Fate {
-    pub const ALL: [Fate; 8] = {
+    pub const ALL: [Fate; 9] = {
         use Fate::*;
-        [Skipped, Exhausted, Deleted, Accepted, Rejected, Unfinished, Aborted, BeforeStart]
+        [Skipped, Exhausted, Deleted, Compacted, Accepted, Rejected, Unfinished, Aborted, BeforeStart]
     };
 
     /// Returns the word for the fate in scenario files and JSON, and the words in a story.
@@ -50,6 +54,7 @@ impl Fate {
             Fate::Skipped => ("skipped", "SKIPPED"),
             Fate::Exhausted => ("archived", "ARCHIVED at the delivery limit"),
             Fate::Deleted => ("deleted", "deleted unfinished"),
+            Fate::Compacted => ("compacted", "removed by compaction"),
             Fate::Accepted => ("accepted", "accepted"),
             Fate::Rejected => ("rejected", "rejected"),
             Fate::Unfinished => ("unfinished", "unfinished"),
@@ -87,6 +92,8 @@ pub struct ShareAccount {
     /// The start offset. `None` if no leader has loaded the share-partition.
     pub start: Option<i64>,
     pub entries: Vec<Entry>,
+    /// The offsets that got a new record after an unclean election, when the group had already left them behind.
+    pub(crate) reused: Vec<Range<i64>>,
     /// The number of unfinished records that have been readable for long.
     overdue: u64,
     /// For how long no record has been delivered, if some are overdue although the group has a member.
@@ -118,6 +125,26 @@ impl ShareAccount {
     pub fn of(&self, offsets: Range<i64>) -> &[Entry] {
         let from = self.entries.partition_point(|entry| entry.offsets.end <= offsets.start);
         &self.entries[from..self.entries.partition_point(|entry| entry.offsets.start < offsets.end).max(from)]
+    }
+
+    /// Adds records of a batch with one fate, except those that compaction has removed. Returns how many have `fate`.
+    fn add_unless_compacted(
+        &mut self,
+        offsets: Range<i64>,
+        fate: Fate,
+        deliveries: u32,
+        compacted: impl Iterator<Item = (i64, Fate)>,
+    ) -> u64 {
+        let mut next = offsets.start;
+        let mut records = (offsets.end - offsets.start) as u64;
+        for (offset, removal) in compacted.filter(|(offset, _)| offsets.contains(offset)) {
+            self.add(next..offset, fate, deliveries);
+            self.add(offset..offset + 1, removal, deliveries);
+            next = offset + 1;
+            records -= 1;
+        }
+        self.add(next..offsets.end, fate, deliveries);
+        records
     }
 
     fn add(&mut self, offsets: Range<i64>, fate: Fate, deliveries: u32) {
@@ -165,6 +192,22 @@ fn subscriptions(nodes: &Nodes) -> BTreeSet<(&Arc<str>, &str)> {
         .collect_set()
 }
 
+/// Returns the offsets of a batch whose records compaction has removed, each with its fate in a group that missed it.
+fn compacted(
+    history: &History,
+    partition: TopicPartition,
+    batch: &BatchInfo,
+    reads_committed: bool,
+) -> impl Iterator<Item = (i64, Fate)> {
+    let all = history.cleanups.get(partition).into_iter();
+    let removed = all
+        .flat_map(|cleanup| cleanup.compacted.range((batch.base_offset, 0)..=(batch.last_offset, u32::MAX)));
+    removed.filter(|((_, crc), _)| *crc == batch.crc).map(move |((offset, _), removal)| match removal.cause {
+        RemovalCause::AbortedBy(_) if reads_committed => (offset.0, Fate::Aborted),
+        _ => (offset.0, Fate::Compacted),
+    })
+}
+
 fn account(
     group: &Arc<str>,
     partition: TopicPartition,
@@ -173,8 +216,15 @@ fn account(
     nodes: &Nodes,
 ) -> ShareAccount {
     let (start, entries) = (seen.map(|seen| seen.start), Vec::new());
-    let mut account =
-        ShareAccount { group: group.clone(), partition, start, entries, overdue: 0, stalled_for: None };
+    let mut account = ShareAccount {
+        group: group.clone(),
+        partition,
+        start,
+        entries,
+        reused: Vec::new(),
+        overdue: 0,
+        stalled_for: None,
+    };
     let (replica, reads_committed) =
         (leader(partition, history, nodes), seen.is_some_and(|seen| seen.reads_committed));
     let readable = replica.as_ref().map_or(Offset::ZERO, |it| {
@@ -204,7 +254,11 @@ fn account(
                 Some(own) if own.fate != Fate::Unfinished => (Fate::Skipped, 0),
                 _ => (Fate::Unfinished, 0),
             };
+            if is_replaced && fate == Fate::Skipped {
+                account.reused.push(offsets.clone());
+            }
             if own.is_none() {
+                account.reused.extend(is_later.then(|| before_start.clone()));
                 account.add(
                     before_start.clone(),
                     if is_later && !is_aborted { Fate::Skipped } else { Fate::BeforeStart },
@@ -212,16 +266,22 @@ fn account(
                 );
             }
             let offsets = if own.is_none() { before_start.end } else { offsets.start }..offsets.end;
-            let kept = if fate == Fate::Unfinished {
-                log_start.clamp(offsets.start, offsets.end)
-            } else {
-                offsets.start
+            let kept = match fate {
+                Fate::Unfinished => log_start.clamp(offsets.start, offsets.end),
+                Fate::Deleted => offsets.end,
+                _ => offsets.start,
             };
-            account.add(offsets.start..kept, Fate::Deleted, deliveries);
-            account.add(kept..offsets.end, fate, deliveries);
+            let removed = || compacted(history, partition, batch, reads_committed);
+            account.add_unless_compacted(offsets.start..kept, Fate::Deleted, deliveries, removed());
+            // An offset whose record compaction has removed is not waiting, and its archiving is no damage.
+            let is_archived = matches!(fate, Fate::Exhausted | Fate::Rejected);
+            let is_unread = fate == Fate::Unfinished || is_archived && deliveries == 0;
+            let gaps = removed()
+                .filter(|(at, _)| is_unread && !history.leader_stores(partition, batch, Offset(*at)));
+            let records = account.add_unless_compacted(kept..offsets.end, fate, deliveries, gaps);
             let is_overdue =
                 fate == Fate::Unfinished && offsets.end <= readable.0 && committed.at + PATIENCE <= nodes.now;
-            account.overdue += if is_overdue { (offsets.end - kept) as u64 } else { 0 };
+            account.overdue += if is_overdue { records } else { 0 };
         }
     }
     account

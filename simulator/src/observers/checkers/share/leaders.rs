@@ -328,11 +328,20 @@ impl SharesSeen {
                     );
                 }
             }
-            seen.records.update(offsets, |own| {
-                let own = own.filter(|own| info.epoch <= own.seen_in).unwrap_or(&new);
-                let fate = if own.confirmed_in.is_some() { own.fate } else { Fate::Unfinished };
-                Some(RecordSeen { deliveries: own.deliveries + 1, fate, ..*own })
-            });
+            // A fetch also acquires the offsets that compaction has emptied, but delivers nothing for them.
+            let cleanup = leader.history.cleanups.get(leader.partition);
+            let rewritten = cleanup.filter(|it| it.originals.contains_key(&info));
+            let parts = match rewritten.and_then(|it| it.contents.get(&info)) {
+                Some(content) => offsets.map(|at| (at..at + 1, content.has(Offset(at)))).collect(),
+                None => vec![(offsets, true)],
+            };
+            for (offsets, has_records) in parts {
+                seen.records.update(offsets, |own| {
+                    let own = own.filter(|own| info.epoch <= own.seen_in).unwrap_or(&new);
+                    let fate = if own.confirmed_in.is_some() { own.fate } else { Fate::Unfinished };
+                    Some(RecordSeen { deliveries: own.deliveries + u32::from(has_records), fate, ..*own })
+                });
+            }
         }
     }
 

@@ -3,7 +3,6 @@
 use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::timeline::Series;
-use kafka::collections::Collect;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::share::{RecordState, SharePartition};
 use std::collections::BTreeMap;
@@ -27,6 +26,8 @@ pub struct InFlightRange {
 pub struct Window {
     pub start: i64,
     pub end: i64,
+    /// The group's limit of in-flight records.
+    pub limit: i64,
     /// The first ranges from the start offset on.
     pub ranges: Vec<InFlightRange>,
 }
@@ -40,7 +41,7 @@ pub struct Shares {
 }
 
 impl Window {
-    fn of(partition: &SharePartition) -> Window {
+    fn of(partition: &SharePartition, limit: i64) -> Window {
         let mut ranges = Vec::<InFlightRange>::new();
         for (offset, record) in partition.records() {
             let (holder, is_full) =
@@ -62,7 +63,7 @@ impl Window {
                 }),
             }
         }
-        Window { start: partition.start, end: partition.end, ranges }
+        Window { start: partition.start, end: partition.end, limit, ranges }
     }
 }
 
@@ -77,9 +78,13 @@ impl Shares {
         if broker.is_some_and(|broker| broker.share_changes().is_empty()) {
             return;
         }
-        let loaded = broker.into_iter().flat_map(|broker| broker.share_partitions());
-        let mut now =
-            loaded.map(|(key, it)| ((node, key.group.clone(), it.partition), Window::of(it))).collect_map();
+        let mut now = BTreeMap::new();
+        if let Some(broker) = broker {
+            for (key, loaded) in broker.share_partitions() {
+                let limit = broker.share_group_config(&key.group).max_locks;
+                now.insert((node, key.group.clone(), loaded.partition), Window::of(loaded, limit));
+            }
+        }
         now.keys().for_each(|key| _ = self.windows.entry(key.clone()).or_default());
         for (key, series) in self.windows.iter_mut().filter(|((leader, ..), _)| *leader == node) {
             series.set(event, now.remove(key));

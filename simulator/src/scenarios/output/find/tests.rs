@@ -75,6 +75,8 @@ fn a_question_about_internals_or_about_a_tool_finds_its_answer_first() {
     for (question, wanted) in [
         ("reactor", "load/acceptor"),
         ("zero copy", "load/zero-copy"),
+        ("why is Kafka fast", "load/zero-copy"),
+        ("difference between share groups and consumer groups", "tour/14-share-groups"),
         ("how many partitions", "load/more-partitions"),
         ("trace one record", "trial follow"),
         ("perf test", "trial perf"),

@@ -3,10 +3,11 @@
 
 use super::{Draft, require};
 use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::{Step, Workload};
-use crate::scenarios::words::{Destination, Many, Role, Span};
+use crate::scenarios::step::{Consume, StartWord, Step, Workload};
+use crate::scenarios::words::{Destination, Many, Partition, Role, Span};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::settings::{millis, set};
+use crate::search::explore::settings::{CONSUMER, millis, set};
+use kafka::command::StartAt;
 use kafka::config::{ConfigKind, default_of, has_an_effect};
 
 /// Less common client settings to randomize, each with the values to choose from. No value makes a client wait longer
@@ -122,5 +123,14 @@ pub(super) fn start_near_last_sequence(plan: &mut Draft<'_>, _: &Draws, draw: Dr
         settings.replace("enable.idempotence", true);
         set(settings, FIRST_SEQUENCE, u64::from(i32::MAX.unsigned_abs()) - draw.up_to(index, 12));
     }
+    Some(())
+}
+
+/// Makes a consumer seek to the first record of the last seconds.
+pub(super) fn seek_by_time(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.shape.second_consumer)?;
+    let start = Some(StartWord(StartAt::Ago(millis(draw.of(4, &[0, 500, 3_000, 60_000])))));
+    let from = Many(vec![Partition(plan.partition(draw, 3).0)]);
+    plan.at(plan.moment(draw), Step::Consume(Consume { by: Some(CONSUMER.to_owned()), from, start }));
     Some(())
 }

@@ -1,7 +1,8 @@
 //! Optional features of generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
 //! voter changes, controlled shutdown of controllers, and clock skew.
 
-use super::{Draft, broker_role, require};
+use super::{Draft, WAIT, broker_role, has_leader, require, when};
+use crate::scenarios::condition::Condition;
 use crate::scenarios::step::{ChangeVoter, Fault, SetBroker, SetFeature, SkewClock, Step, WayWord};
 use crate::scenarios::words::{Role, Setting, Table};
 use crate::search::explore::controllers;
@@ -10,6 +11,7 @@ use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::millis;
 use kafka::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
 use kafka::metadata::version::MetadataVersion;
+use kafka::time::Micros;
 
 /// Adds operator commands that set a dynamic config on one broker or on all brokers, and later remove it.
 pub(super) fn set_broker(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
@@ -93,5 +95,35 @@ pub(super) fn skew_clock(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<
     let at = plan.moment(draw);
     plan.at(at, Step::SkewClock(SkewClock { node: node.clone(), parts_per_million }));
     plan.at(at + millis(draw.between(6, 500, 8_000)), Step::SyncClock(node));
+    Some(())
+}
+
+/// Kills a broker, removes its registration, and lets it register again.
+pub(super) fn unregister_broker(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_quorum())?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let broker = broker_role(draw.of(4, &replicas));
+    let killed = plan.moment(draw);
+    let unregistered = killed + millis(draw.of(5, &[10, 1_000, 7_000]));
+    plan.at(killed, Step::Kill(broker.clone()));
+    // A running broker whose registration is removed never registers again.
+    let is_down = Condition::Not(Box::new(Condition::Alive(broker.clone())));
+    let is_ready = Condition::All(vec![is_down, has_leader(of)]);
+    plan.at(unregistered, when(is_ready, Micros::ZERO, vec![Step::UnregisterBroker(broker.clone())]));
+    plan.at(unregistered + WAIT + millis(draw.up_to(6, 2_000)), Step::Restart(broker.clone()));
+    // Another fault may restart the broker before the request arrives.
+    plan.cleanup.extend([Step::Kill(broker.clone()), Step::Restart(broker)]);
+    Some(())
+}
+
+/// Upgrades a static quorum to a dynamic one (KIP-853).
+pub(super) fn make_quorum_dynamic(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_quorum() && plan.era.rules.fixed_voters.can_change())?;
+    // A voter of a dynamic quorum that loses its disk is a different voter, so wipes could cost the majority.
+    let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == Fault::Wipe);
+    require(plan.cluster.features.get(KRAFT_FEATURE).is_none() && !plan.has_step(wipes))?;
+    let (feature, level) = (KRAFT_FEATURE.to_owned(), Setting("1".to_owned()));
+    let upgrade = SetFeature { feature, level, way: WayWord::Upgrade, refused: None };
+    plan.operate(plan.moment(draw), plan.partition(draw, 3).0, vec![Step::SetFeature(upgrade)]);
     Some(())
 }

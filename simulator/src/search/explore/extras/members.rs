@@ -5,7 +5,7 @@ use super::{Draft, has_leader, require, when};
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::own_assignor::OwnAssignor;
-use crate::scenarios::step::{CreateTopic, PartitionsOf, Seek, StartWord, Step, Subscribe};
+use crate::scenarios::step::{CreateTopic, PartitionsOf, Seek, StartWord, Step, Subscribe, Victim};
 use crate::scenarios::words::{Many, Partition, Role, Table};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::settings::millis;
@@ -52,10 +52,7 @@ pub(super) fn replace_static_member(plan: &mut Draft<'_>, _: &Draws, draw: Draw)
     spec.settings.replace(INSTANCE, "replaced");
     let mut spec = ClientSpec { subscribe: None, ..spec.clone() };
     spec.settings.0.retain(|(name, _)| name != "client.id");
-    plan.cluster
-        .clients
-        .add(NEW.to_owned(), spec)
-        .expect("no generated scenario already has a client with this name");
+    plan.add_client(NEW, spec);
     let at = plan.moment(draw);
     match draw.up_to(5, 2) {
         0 => plan.at(at, Step::Kill(Role::Node(old.clone()))),
@@ -133,10 +130,7 @@ pub(super) fn use_own_assignor(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> O
     spec.settings.0.retain(|(name, _)| !replaced.contains(&name.as_str()));
     spec.settings.replace("group.id", "h");
     for name in NAMES {
-        plan.cluster
-            .clients
-            .add(name.to_owned(), spec.clone())
-            .expect("no generated scenario already has a client with this name");
+        plan.add_client(name, spec.clone());
         // At the end of the scenario, make this consumer subscribe again, in case an exception from `poll` has stopped
         // it. The members of the first consumer group do the same.
         let by = Many(vec![name.to_owned()]);
@@ -145,5 +139,16 @@ pub(super) fn use_own_assignor(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> O
     let (at, node) = (plan.moment(draw), Role::Node(draw.of(12, &NAMES).to_owned()));
     plan.at(at, Step::Kill(node.clone()));
     plan.at(at + millis(draw.between(13, 100, 12_000)), Step::Restart(node));
+    Some(())
+}
+
+/// Makes the coordinator remove a member of a consumer group or a share group, as if its session had timed out.
+pub(super) fn evict(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let member = plan.member(draw).map(|(name, _)| Role::Node(name));
+    require(member.is_some() || plan.has_step(|step| matches!(step, Step::ShareSubscribe(_))))?;
+    plan.at(
+        plan.moment(draw),
+        Step::Evict(Victim { of: None, from: member, before: None, after: None, name: None }),
+    );
     Some(())
 }

@@ -2,14 +2,17 @@
 //! client options that the regular faults and workload never use.
 //!
 //! One generated scenario in three gets one to three extras. Extras use separate random values, so adding them does not
-//! change the rest of the scenario. An extra never injects a power loss or a disk fault, and it undoes its faults
-//! before the final recovery period.
+//! change the rest of the scenario. An extra damages a disk only within the plan's budget. Only those of
+//! [`lasting`] leave a fault in place during the final recovery period.
 //!
 //! A scenario gets no extras if the user has supplied the cluster or any settings.
 
 mod clients;
 mod cluster;
+pub(super) mod disks;
+mod lasting;
 mod members;
+mod rare_paths;
 mod topics;
 mod transactions;
 
@@ -18,10 +21,10 @@ use super::extensions::Draft;
 use super::heal::any as any_step;
 use super::settings::{broker, millis};
 use super::workload::produce;
-use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::cluster::{ClientSpec, TopicSpec};
 use crate::scenarios::condition::{Condition, LeaderIs};
 use crate::scenarios::step::{Produce, Step, When};
-use crate::scenarios::words::{Destination, Partition, Role, Span};
+use crate::scenarios::words::{Destination, Partition, Role, Setting, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -57,18 +60,66 @@ const EXTRAS: [Extra; 22] = [
     clients::start_near_last_sequence,
 ];
 
+/// The extras of the second edition, which are chosen separately. The rule about their order applies to them too.
+const FURTHER_EXTRAS: [Extra; 15] = [
+    topics::place_replicas,
+    topics::reassign_coordinator,
+    topics::change_shared_topic,
+    cluster::unregister_broker,
+    cluster::make_quorum_dynamic,
+    clients::seek_by_time,
+    members::evict,
+    transactions::end_at_coordinator,
+    transactions::expire_ids,
+    disks::start_with_failed_directory,
+    disks::move_there_and_back,
+    disks::corrupt_after_failed_start,
+    lasting::unreachable_read_replica,
+    lasting::hanging_group_leader,
+    lasting::very_late_batch,
+];
+
+/// The number of the random values that choose among [`FURTHER_EXTRAS`]. Those of each extra follow it.
+const FURTHER: u16 = 100;
+
+/// The extras of [`mix_in_rare_paths`]. The list is short, so that a few hundred plans have each of them.
+const RARE_PATHS: [Extra; 4] = [
+    rare_paths::vary_broker_settings,
+    rare_paths::replace_voter,
+    rare_paths::fail_coordinator_writes,
+    transactions::use_tools,
+];
+
+/// The number of the random values that choose among [`RARE_PATHS`].
+const RARE: u16 = 200;
+
 /// The timeout of the conditional (`when`) steps that extras add to a plan.
 const WAIT: Micros = Micros::from_millis(3_000);
 
 /// Adds one to three extras to one plan in three.
 pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
-    let draw = draws.of_extra(0, 0);
+    choose(draws, plan, &EXTRAS, 0);
+}
+
+/// Adds one to three of the further extras to one plan in three.
+pub(super) fn mix_in_further(draws: &Draws, plan: &mut Draft<'_>) {
+    choose(draws, plan, &FURTHER_EXTRAS, FURTHER);
+}
+
+/// Adds one to three of the extras for rarely executed code to one plan in three.
+pub(super) fn mix_in_rare_paths(draws: &Draws, plan: &mut Draft<'_>) {
+    choose(draws, plan, &RARE_PATHS, RARE);
+}
+
+/// Adds some of `extras`, whose random values have the numbers after `first`.
+fn choose(draws: &Draws, plan: &mut Draft<'_>, extras: &[Extra], first: u16) {
+    let draw = draws.of_extra(first, 0);
     if !draw.one_in(0, 3) {
         return;
     }
-    let numbered: Vec<(u16, Extra)> = (1..).zip(EXTRAS).collect();
+    let numbered: Vec<(u16, Extra)> = (first + 1..).zip(extras.iter().copied()).collect();
     let mut missing = draw.between(1, 1, 3);
-    for (number, extra) in draws.of_extra(0, 1).shuffled(0, &numbered) {
+    for (number, extra) in draws.of_extra(first, 1).shuffled(0, &numbered) {
         if missing > 0 && extra(plan, draws, draws.of_extra(number, 0)).is_some() {
             missing -= 1;
         }
@@ -128,6 +179,23 @@ impl Draft<'_> {
             .find(|(known, _)| known == name)
             .expect("the generated scenario has a client with this name")
             .1
+    }
+
+    fn add_client(&mut self, name: &str, spec: ClientSpec) {
+        self.cluster
+            .clients
+            .add(name.to_owned(), spec)
+            .expect("no other part of a plan has a client with this name");
+    }
+
+    /// Adds a topic with one partition, which the workload does not write to.
+    fn add_topic(&mut self, name: &str, replicas: Vec<i32>, settings: Table<Setting>) -> TopicPartition {
+        let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
+        self.cluster
+            .topics
+            .add(name.to_owned(), spec)
+            .expect("no other part of a plan has a topic with this name");
+        TopicPartition::new(name, 0)
     }
 
     /// Returns whether the simulated Kafka release supports the given version of a protocol API, or a newer one.

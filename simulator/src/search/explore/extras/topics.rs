@@ -1,11 +1,14 @@
 //! Optional features of generated scenarios in which an operator changes topics and partitions while clients use them.
 
 use super::{Draft, broker_role, has_leader, require, when};
+use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::condition::Condition;
 use crate::scenarios::step::{AddPartitions, CreateTopic, DeleteTopic, Step};
 use crate::scenarios::words::{Many, Partition, Table};
 use crate::search::explore::draw::{Draw, Draws};
-use crate::search::explore::settings::millis;
+use crate::search::explore::profile::Profile;
+use crate::search::explore::settings::{millis, set};
+use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -94,4 +97,58 @@ pub(super) fn elect_unclean(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Opti
     let elect = Step::ElectUnclean(Many(vec![Partition(of)]));
     plan.at(elects, when(Condition::Alive(broker_role(*behind)), Micros::ZERO, vec![elect]));
     Some(())
+}
+
+/// Creates a topic whose replicas the controller places, writes to it, and adds a partition.
+pub(super) fn place_replicas(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const TOPIC: &str = "placed";
+    let (of, replicas) = plan.partition(draw, 3);
+    if draw.one_in(4, 2) {
+        for (index, (_, settings)) in plan.cluster.brokers.0.0.iter_mut().enumerate() {
+            if settings.get("broker.rack").is_none() {
+                set(settings, "broker.rack", ["east", "west"][index % 2]);
+            }
+        }
+    }
+    let partitions = draw.between(5, 1, 2) as i32;
+    let mut settings = Table::default();
+    set(&mut settings, "min.insync.replicas", plan.shape.min_isr);
+    let replication_factor = Some(replicas.len() as i16);
+    let spec = TopicSpec { assignment: None, partitions: Some(partitions), replication_factor, settings };
+    let create = Step::CreateTopic(CreateTopic { topic: TOPIC.to_owned(), spec, refused: None });
+    let add = AddPartitions {
+        topic: TOPIC.to_owned(),
+        partitions: partitions + 1,
+        assignment: None,
+        refused: None,
+    };
+    let first = TopicPartition::new(TOPIC, 0);
+    let steps = vec![Step::Produce(plan.records(first, TOPIC)), Step::AddPartitions(add)];
+    plan.operate(plan.moment(draw), of, vec![create, when(has_leader(first), Micros::ZERO, steps)]);
+    Some(())
+}
+
+/// Reassigns a partition of an internal topic. Its coordinator then moves, and may lose its replica.
+pub(super) fn reassign_coordinator(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let internal = plan.cluster.topics.0.iter().filter(|(name, _)| is_internal(name));
+    let internal: Vec<_> =
+        internal.filter_map(|(name, spec)| Some((name, spec.assignment.as_ref()?.first()?))).collect();
+    require(!internal.is_empty())?;
+    let (topic, replicas) = draw.of(3, &internal);
+    let of = TopicPartition::new(topic, 0);
+    let mut target = draw.shuffled(4, &Vec::from_iter(0..plan.shape.brokers as i32));
+    target.truncate(replicas.len());
+    let elect = when(has_leader(of), millis(1_000), vec![Step::ElectPreferred(Many(vec![Partition(of)]))]);
+    plan.operate(plan.moment(draw), of, vec![Step::Reassign(Table(vec![(of.to_string(), target)])), elect]);
+    Some(())
+}
+
+/// Deletes a topic that share groups read, or adds a partition to it.
+pub(super) fn change_shared_topic(plan: &mut Draft<'_>, draws: &Draws, draw: Draw) -> Option<()> {
+    require(plan.profile == Profile::Share)?;
+    if draw.one_in(20, 2) {
+        delete_and_recreate(plan, draws, draw)
+    } else {
+        add_partitions(plan, draws, draw)
+    }
 }

@@ -2,15 +2,15 @@
 //! `kafka-transactions.sh`, and exhausted producer epochs.
 
 use super::{Draft, require};
-use crate::scenarios::cluster::{ClientSpec, TopicSpec};
+use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::condition::TransactionStateWord;
-use crate::scenarios::step::{Process, Produce, Step};
+use crate::scenarios::step::{Process, Produce, Step, Victim};
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::profile::Profile;
 use crate::search::explore::settings::{millis, set};
 use crate::search::explore::transforms::{self, INSTANCES};
-use kafka::ids::TopicPartition;
+use kafka::config::{ConfigKind, default_of};
 use kafka::messages::ApiKey;
 
 /// Makes a consume-transform-produce application (`transform` step) process each record slowly. The longest processing
@@ -56,20 +56,13 @@ pub(super) fn abort_abandoned(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Op
     require(plan.profile == Profile::Transactions && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (model, replicas) = plan.partition(draw, 3);
     let settings = plan.cluster.topics.get(model.topic.name())?.settings.clone();
-    let topic = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-    plan.cluster
-        .topics
-        .add(TOPIC.to_owned(), topic)
-        .expect("no generated scenario already has a topic with this name");
+    let of = plan.add_topic(TOPIC, replicas, settings);
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "transactional.id", TOPIC);
     set(&mut spec.settings, "transaction.timeout.ms", draw.of(4, &[3_000, 20_000]));
-    plan.cluster
-        .clients
-        .add(PRODUCER.to_owned(), spec)
-        .expect("no generated scenario already has a client with this name");
+    plan.add_client(PRODUCER, spec);
 
-    let (of, by) = (TopicPartition::new(TOPIC, 0), Many(vec![PRODUCER.to_owned()]));
+    let by = Many(vec![PRODUCER.to_owned()]);
     let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };
     let begins = plan.moment(draw) + millis(1_000);
     let dies = begins + millis(draw.of(5, &[30, 500]));
@@ -86,5 +79,32 @@ pub(super) fn abort_abandoned(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Op
 pub(super) fn start_near_last_epoch(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty())?;
     set(&mut plan.cluster.settings, "trial.first.producer.epoch", draw.between(3, 32_760, 32_766));
+    // Kafka throws exceptions for some requests in the last epoch.
+    plan.unchecked.push("expected-errors");
+    Some(())
+}
+
+/// Makes the coordinator fence a producer, or abort its transaction as timed out.
+pub(super) fn end_at_coordinator(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    // Nobody restarts the producer of a `transform` that was fenced.
+    require(
+        !plan.shape.transactional.is_empty() && !plan.has_step(|step| matches!(step, Step::Transform(_))),
+    )?;
+    let victim = Victim { of: Some("a".to_owned()), from: None, before: None, after: None, name: None };
+    let step = if draw.one_in(3, 2) { Step::FenceProducer(victim) } else { Step::TimeOutTransaction(victim) };
+    plan.at(plan.moment(draw), step);
+    Some(())
+}
+
+/// Lets idle transactional ids expire within seconds.
+pub(super) fn expire_ids(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(
+        !plan.shape.transactional.is_empty() && !plan.has_step(|step| matches!(step, Step::Transform(_))),
+    )?;
+    // In earlier releases, the same setting makes leaders forget producers that are still retrying.
+    default_of(ConfigKind::Broker, plan.era, "producer.id.expiration.ms")?;
+    let settings = &mut plan.cluster.settings;
+    set(settings, "transactional.id.expiration.ms", draw.of(3, &[1_000, 4_000]));
+    set(settings, "transaction.remove.expired.transaction.cleanup.interval.ms", 1_000);
     Some(())
 }

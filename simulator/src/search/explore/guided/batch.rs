@@ -7,6 +7,7 @@ use super::root::Root;
 use super::run::{Plan, Run};
 use super::states::{Moment, combine};
 use crate::engine::kernel::host::host;
+use crate::observers::checkers::{PROPERTIES, PropertyKind};
 use crate::scenarios::file::Scenario;
 use crate::scenarios::run::in_progress;
 use crate::scenarios::step::Step;
@@ -61,7 +62,8 @@ impl Batch {
             return Vec::new();
         }
         in_progress::begin_trial(self.numbers[0]);
-        let root = Root::of(question, self.root_seed(question));
+        let edition = self.start.as_ref().map_or(question.edition, |start| start.plan.edition);
+        let root = Root::of(&question.clone().of_edition(edition), self.root_seed(question));
         host(root.seed, || {
             let Some(mut run) = Run::boot(&root, question) else {
                 return self.numbers.iter().map(|number| failed_boot(question, &root, *number)).collect();
@@ -157,7 +159,10 @@ fn failing_scenario(run: &Run<'_>) -> GeneratedPlan {
     let mut scenario = Scenario { steps: run.scenario_steps(), ..root.clone() };
     if run.has_failed() {
         scenario.steps.push(Step::RunFor(Span(AFTER_VIOLATION)));
-        scenario.in_force.clear();
+        // The faults have not ended, so liveness cannot be judged.
+        let is_liveness =
+            |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind == PropertyKind::Liveness);
+        scenario.in_force.retain(|name| !is_liveness(name));
     }
     GeneratedPlan { heals_at: scenario.steps.len(), scenario, kinds: run.faults.clone() }
 }
@@ -172,6 +177,6 @@ fn failed_boot(question: &Question, root: &Root, number: u64) -> Trial {
         ..question.run_plan((&generated, &root.validated), root.seed, false, None).0
     };
     let failure = outcome.fails().then_some(Candidate { generated, signature: 0, events: outcome.events });
-    let plan = Arc::new(Plan { seed: root.seed, steps: Vec::new(), names: 0 });
+    let plan = Arc::new(Plan { seed: root.seed, edition: root.edition, steps: Vec::new(), names: 0 });
     Trial { outcome, plan, states: BTreeMap::new(), failure }
 }

@@ -9,6 +9,8 @@ use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Jump, Setting};
 use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::extensions::Edition;
+use crate::search::explore::extras::disks::CORRUPTED_TOPIC;
 use crate::search::explore::plan::{self, GeneratedPlan};
 use crate::search::explore::profile::{FaultKind, Profile};
 use crate::search::explore::settings::{self, Shape, millis};
@@ -28,6 +30,7 @@ const RESET: &str = "auto.offset.reset";
 /// A cluster with its fixed steps.
 pub(super) struct Root {
     pub seed: u64,
+    pub edition: Edition,
     /// The scenario that the run starts from. Its steps are not executed.
     pub validated: ValidScenario,
     pub shape: Shape,
@@ -67,7 +70,9 @@ impl Root {
         let draws = Draws::new(seed);
         let draw = Part::Root.draw(&draws, 0);
         let may_exceed_guarantee = profile.beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
-        let keeps_script = Root::keeps_script(question, seed);
+        // The plan for this topic damages both of its replicas, and Kafka survives that only without further faults.
+        let allows_actions = !base.is_generated() || scenario.cluster.topics.get(CORRUPTED_TOPIC).is_none();
+        let keeps_script = Root::keeps_script(question, seed) && allows_actions;
         let mut warm_up = Vec::new();
         let (script, script_length) = timed(&scenario.steps[..if keeps_script { heals_at } else { 0 }]);
         let mut ending = scenario.steps[heals_at..].to_vec();
@@ -93,6 +98,7 @@ impl Root {
         let reset = scenario.cluster.clients.get(FIRST_CONSUMER).and_then(|spec| spec.settings.get(RESET));
         Root {
             seed,
+            edition: question.edition,
             focus: draw.up_to(2, shape.partitions.len() as u64 - 1) as usize,
             shape,
             warm_up,

@@ -14,6 +14,7 @@ use crate::scenarios::run::stepper::Stepper;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Role;
 use crate::search::explore::draw::Draw;
+use crate::search::explore::extensions::Edition;
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::transactions;
 use crate::search::explore::trial::{NEVER_ENDS, PATIENCE, Question};
@@ -39,6 +40,7 @@ pub(super) struct Timed {
 pub(super) struct Plan {
     /// The seed of the root.
     pub seed: u64,
+    pub edition: Edition,
     pub steps: Vec<Timed>,
     /// The number of step names and record values that the run's actions have used.
     pub names: u32,
@@ -329,7 +331,7 @@ impl<'a> Run<'a> {
         let now = self.now();
         steps[self.done.len()..].iter_mut().for_each(|timed| timed.at = timed.at.max(now));
         steps.shared_sort_by_key(|timed| timed.at);
-        Plan { seed: self.root.seed, steps, names: self.names }
+        Plan { seed: self.root.seed, edition: self.root.edition, steps, names: self.names }
     }
 
     /// Returns the steps of a scenario that repeats the run up to now.

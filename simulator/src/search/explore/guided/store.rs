@@ -13,6 +13,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
 use crate::scenarios::text::json;
+use crate::search::explore::extensions::Edition;
 use crate::search::explore::found::write_whole;
 use crate::search::explore::parts::{BUILD, Part, Search, checksum};
 use crate::search::explore::trial::Question;
@@ -74,6 +75,8 @@ struct Saved {
 #[derive(Serialize, Deserialize)]
 struct SavedPlan {
     seed: u64,
+    #[serde(default)]
+    edition: Edition,
     /// The hash of the root, which shows whether another build generates the same root from the seed.
     root: u64,
     names: u32,
@@ -141,7 +144,7 @@ impl Store {
                 search.corpus.restore_counts(state, Counts { reached, continued });
             }
             for plan in saved.plans {
-                match saved.build == BUILD || roots.of(question, plan.seed) == plan.root {
+                match saved.build == BUILD || roots.of(question, plan.edition, plan.seed) == plan.root {
                     true => plan.into_starts().for_each(|start| search.corpus.insert(start)),
                     false => left_out += 1,
                 }
@@ -161,7 +164,10 @@ impl Store {
         let mut places: BTreeMap<*const Plan, usize> = BTreeMap::new();
         for start in search.corpus.rarest(MOST_SAVED_PLANS) {
             let place = *places.entry(Arc::as_ptr(&start.plan)).or_insert_with(|| {
-                plans.push(SavedPlan::of(&start.plan, roots.of(question, start.plan.seed)));
+                plans.push(SavedPlan::of(
+                    &start.plan,
+                    roots.of(question, start.plan.edition, start.plan.seed),
+                ));
                 plans.len() - 1
             });
             plans[place].starts.push(SavedStart::of(start));
@@ -214,13 +220,16 @@ fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {
     }
 }
 
-/// The hashes of the roots that have been generated, by seed.
+/// The hashes of the roots that have been generated, by edition and seed.
 #[derive(Default)]
-struct RootHashes(BTreeMap<u64, u64>);
+struct RootHashes(BTreeMap<(Edition, u64), u64>);
 
 impl RootHashes {
-    fn of(&mut self, question: &Question, seed: u64) -> u64 {
-        *self.0.entry(seed).or_insert_with(|| Root::of(question, seed).hash())
+    fn of(&mut self, question: &Question, edition: Edition, seed: u64) -> u64 {
+        *self
+            .0
+            .entry((edition, seed))
+            .or_insert_with(|| Root::of(&question.clone().of_edition(edition), seed).hash())
     }
 }
 
@@ -228,7 +237,14 @@ impl SavedPlan {
     fn of(plan: &Plan, root: u64) -> SavedPlan {
         let step = |timed: &Timed| (timed.at.0, timed.chosen_at.map(|at| at.0), (*timed.step).clone());
         let steps = plan.steps.iter().map(step).collect();
-        SavedPlan { seed: plan.seed, root, names: plan.names, steps, starts: Vec::new() }
+        SavedPlan {
+            seed: plan.seed,
+            edition: plan.edition,
+            root,
+            names: plan.names,
+            steps,
+            starts: Vec::new(),
+        }
     }
 
     fn into_starts(self) -> impl Iterator<Item = Start> {
@@ -238,7 +254,7 @@ impl SavedPlan {
             step: Arc::new(step),
         };
         let steps = self.steps.into_iter().map(timed).collect();
-        let plan = Arc::new(Plan { seed: self.seed, steps, names: self.names });
+        let plan = Arc::new(Plan { seed: self.seed, edition: self.edition, steps, names: self.names });
         self.starts.into_iter().map(move |SavedStart { state, area, at, node, actions, message }| {
             let message = message.and_then(|(api, is_response, client, server)| {
                 Some(Message {

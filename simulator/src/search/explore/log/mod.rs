@@ -5,7 +5,7 @@
 //! 2. [`workload`] writes records with few keys, tombstones and old timestamps.
 //! 3. The faults are those of the profiles `elections` and `durability`, and those of [`faults`].
 //!
-//! One in eight scenarios of the profile `everything` also gets these settings and this workload ([`mix_in`]).
+//! Some scenarios of other profiles also get these settings and this workload ([`mix_in`]).
 //!
 //! Not generated: records without a key, and the expiry of producer ids and committed offsets.
 
@@ -14,7 +14,7 @@ mod settings;
 mod workload;
 
 pub(super) use settings::{
-    SEGMENT_BYTES, add_applications, complete_own_cluster, vary_cluster, yield_to_given,
+    LOG_DIRS, SEGMENT_BYTES, add_applications, complete_own_cluster, vary_cluster, yield_to_given,
 };
 
 use super::draw::{Draw, Draws};
@@ -73,7 +73,20 @@ pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
 /// Adds short retention, compaction, and records with keys to one plan in eight.
 pub(super) fn mix_in(draws: &Draws, plan: &mut Draft<'_>) {
     if Part::Plan.draw(draws, 0).up_to(1, 7) == 7 {
-        settings::shorten_limits(draws, plan.era, &mut plan.cluster);
-        workload::add(draws, plan);
+        add_cleanup(draws, plan);
     }
+}
+
+/// Like [`mix_in`], for one plan in 32, because such a trial never ends early. A consume-transform-produce application
+/// also gets batches that compaction can shorten.
+pub(super) fn mix_into_applications(draws: &Draws, plan: &mut Draft<'_>) {
+    if Part::Plan.draw(draws, 0).up_to(1, 31) == 31 {
+        add_cleanup(draws, plan);
+        super::transforms::add_batches(plan);
+    }
+}
+
+fn add_cleanup(draws: &Draws, plan: &mut Draft<'_>) {
+    settings::shorten_limits(draws, plan.era, &mut plan.cluster);
+    workload::add(draws, plan);
 }

@@ -19,7 +19,7 @@ const BACKOFF: &str = "log.cleaner.backoff.ms";
 pub(in crate::search::explore) const SEGMENT_BYTES: &str = "internal.segment.bytes";
 
 /// The `log.dirs` of each broker, in the generated scenarios that give brokers two log directories.
-pub(super) const LOG_DIRS: [&str; 2] = ["/data/a", "/data/b"];
+pub(in crate::search::explore) const LOG_DIRS: [&str; 2] = ["/data/a", "/data/b"];
 
 /// The `cleanup.policy` values that a generated topic can get, each with its relative probability.
 pub(super) const POLICIES: [(&str, u32); 3] = [("delete", 3), ("compact", 4), ("compact,delete", 2)];

@@ -27,7 +27,7 @@ pub const KNOWN: &[Known] = &[
         end: End::In(Release::new(4, 1, 0)),
         subject: Subject::Committing,
         violates: &["acked-durable", "leader-completeness", "candidate-completeness", "end-offset-monotone"],
-        evidence: Evidence::CommittedRecordLost,
+        evidence: Evidence::LossInIsr,
         without: written_back,
     },
     Known {
@@ -111,7 +111,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Producing,
         violates: &["exactly-once-append"],
-        evidence: Evidence::Violation("exactly-once-append"),
+        evidence: Evidence::ResentInNewEpoch,
         without: |case| with_rule_reverted(case, "lost-sequence", "new-epoch", "start-again"),
     },
     Known {
@@ -218,7 +218,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Controlling,
         violates: &["acked-durable", "leader-completeness", "candidate-completeness", "end-offset-monotone"],
-        evidence: Evidence::CommittedRecordLost,
+        evidence: Evidence::LossOfLastLeader,
         without: last_leader_written_back,
     },
     Known {
@@ -229,7 +229,12 @@ pub const KNOWN: &[Known] = &[
              that broker is down, it is elected with an empty log when it returns.",
         end: End::Never,
         subject: Subject::Controlling,
-        violates: &["acked-durable", "leader-completeness", "candidate-completeness"],
+        violates: &[
+            "acked-durable",
+            "leader-completeness",
+            "candidate-completeness",
+            "eligible-completeness",
+        ],
         evidence: Evidence::Decision,
         without: |case| with_quorum_rule(case, "eligible-replicas", "assigned"),
     },
@@ -241,7 +246,7 @@ pub const KNOWN: &[Known] = &[
              marker, so read_committed consumers of those partitions stop making progress.",
         end: End::KRaft,
         subject: Subject::Transactions,
-        violates: &["stable-offset-arrives"],
+        violates: &["stable-offset-arrives", "operations-finish", "committed-read", "whole-transaction"],
         evidence: Evidence::Decision,
         without: |case| {
             with_transactions(case).and_then(|case| with_rule(case, "unknown-partition", "awaited"))
@@ -307,7 +312,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Transactions,
         violates: &["stable-offset-arrives"],
-        evidence: Evidence::Violation("stable-offset-arrives"),
+        evidence: Evidence::CoordinatorClockBehind,
         without: |case| without_steps(with_transactions(case)?, |step| matches!(step, Step::StepClock(_))),
     },
     Known {
@@ -331,7 +336,7 @@ pub const KNOWN: &[Known] = &[
                 cannot read past those records.",
         end: End::Never,
         subject: Subject::Transactions,
-        violates: &["stable-offset-arrives"],
+        violates: &["stable-offset-arrives", "committed-read", "whole-transaction"],
         evidence: Evidence::TransactionEndLost,
         without: |case| with_clean_elections(with_transactions(case)?),
     },
@@ -417,6 +422,18 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Storing,
         violates: &["epoch-monotone", "log-matching"],
         evidence: Evidence::TruncationUndone,
+        without: with_ordered_journal,
+    },
+    Known {
+        name: "unflushed-directory",
+        source: "KAFKA-3968",
+        about: "A broker does not flush the log directory after it creates a partition's directory in it. A power \
+             failure before the next checkpoint can lose that directory with its flushed records. Trial's model \
+             of ext4 and XFS prevents this. The flaw was not reproduced on real brokers.",
+        end: End::Never,
+        subject: Subject::Storing,
+        violates: &["restart-keeps"],
+        evidence: Evidence::DirectoryLost,
         without: with_ordered_journal,
     },
     Known {
@@ -574,7 +591,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Controlling,
         violates: &["isr-refills"],
-        evidence: Evidence::Decision,
+        evidence: Evidence::RegistrationReplaced,
         without: |case| with_quorum_rule(case, "stale-registration", "registers-again"),
     },
     Known {
@@ -620,5 +637,16 @@ pub const KNOWN: &[Known] = &[
         violates: &["at-least-once"],
         evidence: Evidence::ResetBeforeFirstCommit,
         without: with_earliest_reset,
+    },
+    Known {
+        name: "removed-gap",
+        source: "KIP-932",
+        about: "A new leader fetches the records that its stored state lacks. If compaction has removed them, the \
+                start offset never passes them. Deliveries stop at once, or at the limit of record locks.",
+        end: End::Never,
+        subject: Subject::ShareGroups,
+        violates: &["share-progress"],
+        evidence: Evidence::Decision,
+        without: |case| with_share_rule(case, "removed-gap", "skipped"),
     },
 ];

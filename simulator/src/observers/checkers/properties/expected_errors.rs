@@ -1,0 +1,69 @@
+//! `expected-errors`: a correct client never gets an error that means a malformed request or a bug of the server.
+//!
+//! No fault of a machine or of the network explains such an error. Unusual settings can, so the property is checked
+//! only on request.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Exchange, describe};
+use kafka::era::Release;
+use kafka::error::ErrorCode;
+use kafka::group::metadata::GroupState;
+use kafka::ids::Offset;
+use kafka::messages::{ApiKey, Response};
+use kafka::raft::metadata_log::MetadataLog;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::expected_errors as usize,
+    name: "expected-errors",
+    claim: "no request of a producer, a consumer or a follower fails as malformed or unsupported, or with \
+         UNKNOWN_SERVER_ERROR",
+    broken: "a correct request fails with an error that only a bug explains",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::NEXT,
+    source: "",
+    excused: "the requests of operators are not checked. The upgrade of a classic group may fail during a rebalance",
+};
+
+const UNEXPECTED: [ErrorCode; 12] = [
+    ErrorCode::UNKNOWN_SERVER_ERROR,
+    ErrorCode::INVALID_REQUEST,
+    ErrorCode::UNSUPPORTED_VERSION,
+    ErrorCode::UNSUPPORTED_COMPRESSION_TYPE,
+    ErrorCode::INVALID_GROUP_ID,
+    ErrorCode::INVALID_SESSION_TIMEOUT,
+    ErrorCode::INVALID_TRANSACTION_TIMEOUT,
+    ErrorCode::INVALID_REGULAR_EXPRESSION,
+    ErrorCode::INCONSISTENT_GROUP_PROTOCOL,
+    ErrorCode::UNSUPPORTED_ASSIGNOR,
+    ErrorCode::GROUP_MAX_SIZE_REACHED,
+    ErrorCode::OFFSET_METADATA_TOO_LARGE,
+];
+
+#[inline]
+pub(in crate::observers::checkers) fn on_response(
+    exchange: Exchange,
+    response: &Response,
+    context: &mut Context<'_>,
+) {
+    if !context.in_force(&INFO) {
+        return;
+    }
+    let Some(error) = response.first_error(None).filter(|error| UNEXPECTED.contains(error)) else { return };
+    if response.api() == Some(ApiKey::ConsumerGroupHeartbeat)
+        && has_unsettled_classic_group(exchange, context)
+    {
+        return;
+    }
+    let line = describe(exchange, response, None, &format!("{error:?}"), context.nodes);
+    // Many of these responses name no partition, so the violation belongs to the cluster as a whole.
+    context.find_in(&INFO, MetadataLog::partition(), Offset::ZERO, || vec![format!("{line}.")]);
+}
+
+/// Returns whether the server has a classic group that has not chosen its assignor. Kafka throws an exception if it has
+/// to upgrade such a group.
+fn has_unsettled_classic_group(exchange: Exchange, context: &Context<'_>) -> bool {
+    let mut groups =
+        context.nodes.broker(exchange.server).into_iter().flat_map(|broker| broker.groups().groups());
+    groups.any(|group| group.state == GroupState::PreparingRebalance)
+}

@@ -1,0 +1,78 @@
+//! `isr-change-conditions`: a KRaft controller accepts an ISR change only from the current leader, and only with
+//! eligible members.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Demand, Required};
+use kafka::era::Release;
+use kafka::error::ErrorCode;
+use kafka::ids::TopicPartition;
+use kafka::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse, IsrChange};
+use kafka::metadata::image::MetadataImage;
+use kafka::quorum::QuorumController;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::isr_change_conditions as usize,
+    name: "isr-change-conditions",
+    claim: "a KRaft controller refuses an AlterPartition request with an outdated broker, leader or partition epoch, \
+         and one whose ISR has a broker that is fenced, is shutting down or has restarted",
+    broken: "a controller accepts an ISR change that it must refuse",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 9, 0),
+    source: "KIP-497, KIP-841, KIP-903",
+    excused: "the property is not checked with ZooKeeper",
+};
+
+pub(in crate::observers::checkers) fn on_request(
+    controller: &QuorumController,
+    request: &AlterPartitionRequest,
+    demands: &mut Vec<Demand>,
+) {
+    for change in &request.partitions {
+        let because = match controller.active_epoch() {
+            None => Some("it is not the active controller"),
+            Some(_) => objection(controller.applied(), request, change),
+        };
+        let (partition, required) = (change.partition, Required::Refusal);
+        demands.extend(because.map(|because| Demand {
+            property: &INFO,
+            partition,
+            entry: Some(partition),
+            required,
+            because,
+        }));
+    }
+}
+
+fn objection(
+    image: &MetadataImage,
+    request: &AlterPartitionRequest,
+    change: &IsrChange,
+) -> Option<&'static str> {
+    let epoch_of = |broker| image.brokers.get(broker).map(|registration| registration.epoch);
+    let Some(state) = image.partition(change.partition) else { return Some("the partition does not exist") };
+    let mut members = change.new_isr.iter().zip(&change.lives);
+    if epoch_of(&request.broker) != Some(request.broker_epoch) {
+        Some("the sender has another broker epoch")
+    } else if (state.leader, state.leader_epoch) != (request.broker, change.leader_epoch) {
+        Some("the sender is not the leader in that epoch")
+    } else if state.partition_epoch.0 != change.zk_version.0 {
+        Some("the partition has changed since the sender read it")
+    } else if !change.new_isr.iter().all(|member| image.is_active(*member) && state.replicas.contains(member))
+    {
+        Some("a member of the new ISR is fenced, is shutting down or is not a replica")
+    } else if members.any(|(member, epoch)| epoch.is_some() && *epoch != epoch_of(member)) {
+        Some("a member of the new ISR has restarted since its last fetch")
+    } else {
+        None
+    }
+}
+
+/// Returns the result for one partition.
+pub(in crate::observers::checkers) fn outcome(
+    response: &AlterPartitionResponse,
+    partition: TopicPartition,
+) -> Option<Result<(), ErrorCode>> {
+    let (_, result) = response.partitions.iter().find(|(of, _)| *of == partition)?;
+    Some(result.as_ref().map(drop).map_err(|error| ErrorCode::from(*error)))
+}

@@ -1,0 +1,186 @@
+//! `member-fencing`: a group coordinator serves the current members of a group, and nobody else.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Demand, Required};
+use kafka::era::Release;
+use kafka::error::ErrorCode;
+use kafka::group::consumer::ConsumerMember;
+use kafka::group::coordinator::GroupCoordinator;
+use kafka::group::metadata::GroupState;
+use kafka::ids::TopicPartition;
+use kafka::messages::Request;
+use kafka::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, JOIN, LEAVE_TEMPORARILY};
+use kafka::messages::offset_commit::OffsetCommitPartition;
+use std::cmp::Ordering;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::member_fencing as usize,
+    name: "member-fencing",
+    claim: "a group coordinator refuses the heartbeats, SyncGroup requests and offset commits of an unknown member \
+         or of another generation or epoch, and does not fence a current member. A broker that is not the \
+         coordinator refuses them all. From 4.0 on, a heartbeat, LeaveGroup, OffsetCommit or OffsetFetch request \
+         is answered once the coordinator has no uncommitted writes",
+    broken: "a group coordinator serves a fenced member, or fences or ignores a current one",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 9, 0),
+    source: "KIP-345, KIP-447, KIP-848, KIP-932",
+    excused: "a heartbeat may have the member's previous epoch. A commit may have an older epoch if the member has \
+         owned its partitions since then (KIP-1251)",
+};
+
+/// The errors that tell a client that it is not a member, or that it has asked the wrong broker.
+const FENCING: Required = Required::NoneOf(&[
+    ErrorCode::UNKNOWN_MEMBER_ID,
+    ErrorCode::ILLEGAL_GENERATION,
+    ErrorCode::STALE_MEMBER_EPOCH,
+    ErrorCode::FENCED_MEMBER_EPOCH,
+    ErrorCode::FENCED_INSTANCE_ID,
+    ErrorCode::GROUP_ID_NOT_FOUND,
+    ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+]);
+
+/// A requirement with its reason.
+type Verdict = (Required, &'static str);
+
+const UNKNOWN: Verdict = (Required::Refusal, "the group has no such member");
+const OTHER_EPOCH: Verdict = (Required::Refusal, "the member has another generation or epoch");
+const CURRENT: Verdict = (FENCING, "the sender is a member in the current generation or epoch");
+
+pub(in crate::observers::checkers) fn on_request(
+    groups: &GroupCoordinator,
+    request: &Request,
+    demands: &mut Vec<Demand>,
+) {
+    let (name, verdict) = match request {
+        Request::Heartbeat(it) => (&it.group, heartbeat(groups, &it.group, &it.member, it.generation)),
+        Request::SyncGroup(it) => (&it.group, Some(standing(groups, &it.group, &it.member, it.generation))),
+        Request::OffsetCommit(it) if !it.partitions.is_empty() => {
+            (&it.group, commit(groups, &it.group, (&it.member, it.generation), &it.partitions))
+        }
+        Request::TxnOffsetCommit(it) if !it.partitions.is_empty() && it.group.generation >= 0 => {
+            let sender = (&*it.group.member, it.group.generation);
+            // The broker first verifies the transaction with its coordinator, and passes on that one's errors.
+            let refusal = commit(groups, &it.group.group, sender, &it.partitions).filter(|it| *it != CURRENT);
+            let verdict = refusal.map(|(_, because)| (Required::RefusalWhileUnchanged, because));
+            (&it.group.group, verdict)
+        }
+        Request::ConsumerGroupHeartbeat(it) => (&it.group, consumer_heartbeat(groups, it)),
+        Request::ShareGroupHeartbeat(it) => {
+            (&it.group, share_heartbeat(groups, &it.group, &it.member, it.epoch))
+        }
+        Request::JoinGroup(it) => (&it.group, None),
+        Request::LeaveGroup(it) => (&it.group, None),
+        _ => return,
+    };
+    let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
+    let verdict = match request {
+        _ if groups.coordinates(partition.partition) => verdict,
+        // A coordinator that is loading answers Heartbeat without an error, so that the member keeps its partitions.
+        Request::Heartbeat(_) => None,
+        _ => Some((Required::RefusalWhileUnchanged, "it is not the coordinator of the group")),
+    };
+    demands.extend(verdict.map(|(required, because)| Demand {
+        property: &INFO,
+        partition,
+        entry: None,
+        required,
+        because,
+    }));
+}
+
+/// Judges a request that needs exactly the generation of a classic group, or the epoch of a member.
+fn standing(groups: &GroupCoordinator, name: &str, member: &str, generation: i32) -> Verdict {
+    let current = match groups.consumer_group(name) {
+        Some(group) => group.members.get(member).map(|member| member.assignment.epoch),
+        None => groups.group(name).filter(|group| group.has(member)).map(|group| group.generation),
+    };
+    match current {
+        None => UNKNOWN,
+        Some(current) if current == generation => CURRENT,
+        Some(_) => OTHER_EPOCH,
+    }
+}
+
+fn heartbeat(groups: &GroupCoordinator, name: &str, member: &str, generation: i32) -> Option<Verdict> {
+    let verdict = standing(groups, name, member, generation);
+    if verdict != CURRENT || groups.consumer_group(name).is_some() {
+        return Some(verdict);
+    }
+    Some(match groups.group(name)?.state {
+        GroupState::PreparingRebalance => (Required::Refusal, "the member must learn that it has to rejoin"),
+        _ => verdict,
+    })
+}
+
+fn commit(
+    groups: &GroupCoordinator,
+    name: &str,
+    (id, generation): (&str, i32),
+    partitions: &[OffsetCommitPartition],
+) -> Option<Verdict> {
+    let consumer = groups.consumer_group(name);
+    if generation < 0 {
+        let has_members = match consumer {
+            Some(group) => !group.members.is_empty(),
+            None => groups.group(name).is_some_and(|group| !group.members.is_empty()),
+        };
+        return (has_members && id.is_empty()).then_some(UNKNOWN);
+    }
+    let Some(member) = consumer.and_then(|group| group.members.get(id)) else {
+        return Some(standing(groups, name, id, generation));
+    };
+    let has_owned_all =
+        || partitions.iter().all(|it| has_owned_since(member, it.partition, generation, groups));
+    match generation.cmp(&member.assignment.epoch) {
+        Ordering::Equal => Some(CURRENT),
+        Ordering::Less if has_owned_all() => None,
+        Ordering::Less | Ordering::Greater => Some(OTHER_EPOCH),
+    }
+}
+
+fn has_owned_since(
+    member: &ConsumerMember,
+    partition: TopicPartition,
+    epoch: i32,
+    groups: &GroupCoordinator,
+) -> bool {
+    // The broker refuses a partition of an unknown topic by itself.
+    let Some(topic) = groups.topics().get(partition.topic.name()) else { return true };
+    let mut owned = member.assignment.assigned.iter().chain(&member.assignment.revoking);
+    owned.any(|(own, since)| *own == (topic.id, partition.partition) && *since <= epoch)
+}
+
+fn consumer_heartbeat(groups: &GroupCoordinator, request: &ConsumerGroupHeartbeatRequest) -> Option<Verdict> {
+    let group = groups.consumer_group(&request.group);
+    if request.epoch == JOIN {
+        let instance = Some(request.instance.as_ref()?);
+        let (id, holder) =
+            group?.members.iter().find(|(_, it)| it.subscription.instance.as_ref() == instance)?;
+        let is_taken =
+            *id != request.member && !holder.is_classic() && holder.assignment.epoch != LEAVE_TEMPORARILY;
+        return is_taken
+            .then_some((Required::Refusal, "another member has not released this group.instance.id"));
+    }
+    let Some(member) = group.and_then(|group| group.members.get(&request.member)) else {
+        return Some(UNKNOWN);
+    };
+    if request.epoch < JOIN || request.epoch == member.assignment.epoch {
+        return Some(CURRENT);
+    }
+    (request.epoch != member.assignment.previous_epoch).then_some(OTHER_EPOCH)
+}
+
+fn share_heartbeat(groups: &GroupCoordinator, name: &str, id: &str, epoch: i32) -> Option<Verdict> {
+    if epoch == JOIN {
+        return None;
+    }
+    let Some(member) = groups.share_group(name).and_then(|group| group.members.get(id)) else {
+        return Some(UNKNOWN);
+    };
+    match epoch.cmp(&member.epoch) {
+        Ordering::Equal => Some(CURRENT),
+        Ordering::Less => None,
+        Ordering::Greater => Some(OTHER_EPOCH),
+    }
+}

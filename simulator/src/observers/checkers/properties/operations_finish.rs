@@ -1,0 +1,96 @@
+//! `operations-finish`: once the cluster is stable, everything that it has accepted is done.
+
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Nodes;
+use crate::observers::checkers::excuse::can_write;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
+use crate::observers::checkers::memory::history::History;
+use kafka::broker::Broker;
+use kafka::coordinator::is_internal;
+use kafka::era::Release;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::transaction::records::TransactionState;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::operations_finish as usize,
+    name: "operations-finish",
+    claim: "at the end of the run, reassignments and moves between log directories have finished, coordinators have \
+         loaded their partitions, and every transaction that was being committed or aborted is complete. With KRaft, \
+         no broker has a replica that was removed or whose topic was deleted",
+    broken: "an accepted operation never finishes",
+    also_called: "",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply without an active controller, or to an operation that needs a broker that is \
+         down, a partition that cannot be written, or a replica that is throttled. A reassignment that reverses \
+         an unfinished one need not finish",
+};
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    let nodes = context.nodes;
+    if !context.in_force(&INFO) || nodes.active_controller().is_none() {
+        return;
+    }
+    let mut unfinished = Vec::new();
+    for committed_log in history.committed_logs().filter(|it| can_write(it, nodes)) {
+        unfinished
+            .extend(of_partition(committed_log, history, nodes).map(|what| (committed_log.partition, what)));
+    }
+    for (node, broker) in nodes.brokers().filter(|(_, broker)| broker.is_serving()) {
+        for partition in broker.partitions() {
+            let what = of_replica(broker, partition, history, nodes);
+            unfinished.extend(what.map(|what| (partition, format!("{} {what}", nodes.name(node)))));
+        }
+    }
+    for (partition, what) in unfinished {
+        context.find_in(&INFO, partition, Offset::ZERO, || vec![format!("{partition}: {what}.")]);
+    }
+}
+
+/// Returns an unfinished operation of a partition that can be written.
+fn of_partition(committed_log: &CommittedLog, history: &History, nodes: &Nodes) -> Option<String> {
+    let (partition, control_plane) = (committed_log.partition, nodes.control_plane());
+    let can_catch_up = |id: &_| {
+        let broker = nodes.broker_node(*id).and_then(|node| nodes.broker(node));
+        broker.is_some_and(|it| it.replica(partition).is_some())
+            && !nodes.is_throttled(partition, *id, nodes.now)
+    };
+    let is_moving = control_plane.adding(partition).is_some() && !control_plane.is_reversed(partition);
+    if is_moving && control_plane.assigned(partition).iter().all(can_catch_up) {
+        return Some("the reassignment has not finished, although all replicas are running".to_owned());
+    }
+    let leader = committed_log.replicas[committed_log.current_leader()?].node;
+    let broker = nodes.broker(leader)?;
+    if is_internal(partition.topic.name()) && !broker.coordinates(partition) {
+        return Some(format!("{} leads the partition, but has not loaded it", nodes.name(leader)));
+    }
+    let coordinator = broker.transactions()?;
+    let takes_markers = |of: &TopicPartition| history.get(*of).is_none_or(|it| can_write(it, nodes));
+    let (id, metadata) = coordinator.transactions().find(|(id, metadata)| {
+        coordinator.partition_of(id) == partition
+            && matches!(metadata.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort)
+            && metadata.now.partitions.iter().all(takes_markers)
+    })?;
+    Some(format!("the transaction of {id} is still in the state {}", metadata.now.state.name()))
+}
+
+/// Returns an unfinished operation of one replica, as the predicate of a sentence about its broker.
+fn of_replica(
+    broker: &Broker,
+    partition: TopicPartition,
+    history: &History,
+    nodes: &Nodes,
+) -> Option<&'static str> {
+    let control_plane = nodes.control_plane();
+    // With ZooKeeper, a broker keeps the replicas that were removed while it was down.
+    let follows_metadata = !nodes.has_zookeeper() && control_plane.is_registered(broker.id());
+    let is_removed = nodes.replica(broker, partition).is_none()
+        || !control_plane.assigned(partition).contains(&broker.id());
+    if is_removed {
+        return follows_metadata.then_some("still has a replica that was removed");
+    }
+    let has_leader = history.get(partition).is_some_and(|it| it.current_leader().is_some());
+    (has_leader && broker.future_log(partition).is_some())
+        .then_some("is still moving its replica to another log directory")
+}

@@ -1,0 +1,124 @@
+//! `produce-conditions`: a broker appends or deletes records only if it may, and refuses only for a reason that holds.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Demand, Required};
+use kafka::broker::Broker;
+use kafka::broker::replica::view::{ReplicaView, Role};
+use kafka::coordinator::is_internal;
+use kafka::era::Release;
+use kafka::error::ErrorCode;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::log::batch::BatchHeader;
+use kafka::log::producer_state::sequence_after;
+use kafka::messages::Response;
+use kafka::messages::delete_records::{DeleteRecordsRequest, HIGH_WATERMARK};
+use kafka::messages::produce::{Acks, ProduceRequest};
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::produce_conditions as usize,
+    name: "produce-conditions",
+    claim: "only a leader accepts a batch. It refuses one with acks=all while the ISR is smaller than \
+         min.insync.replicas, one with an old producer epoch, and one whose sequence number is neither the next nor \
+         that of a recent batch. It does not refuse the next batch for its sequence number. It serves \
+         DeleteRecords exactly if the offset is committed and cleanup.policy includes delete, and reports success \
+         only with a low watermark at or above that offset",
+    broken: "a broker accepts a batch or a deletion that it must refuse, or refuses a valid one",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 9, 0),
+    source: "KIP-98, KIP-107",
+    excused: "a leader that has no state for a producer may accept any sequence number (KIP-360)",
+};
+
+const SEQUENCE_ERRORS: Required = Required::NoneOf(&[
+    ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+    ErrorCode::DUPLICATE_SEQUENCE_NUMBER,
+    ErrorCode::UNKNOWN_PRODUCER_ID,
+]);
+
+const INVALID_DELETION: Required =
+    Required::NoneOf(&[ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::POLICY_VIOLATION]);
+
+/// A requirement with its reason.
+type Verdict = (Required, &'static str);
+
+#[inline]
+pub(in crate::observers::checkers) fn on_request(
+    broker: &Broker,
+    request: &ProduceRequest,
+    demands: &mut Vec<Demand>,
+) {
+    for (partition, records) in &request.partitions {
+        let verdict = match broker.replica(*partition).filter(|view| view.role == Role::Leader) {
+            None => Some((Required::Refusal, "it is not the leader")),
+            Some(view) if request.acks == Acks::All && view.isr.len() < view.min_insync_replicas => {
+                Some((Required::Refusal, "the ISR is smaller than min.insync.replicas"))
+            }
+            Some(view) => records.entries().first().and_then(|batch| sequence(&view, &batch.header)),
+        };
+        let Some((mut required, because)) = verdict else { continue };
+        // A leader verifies a transaction with its coordinator before it looks at the batch.
+        if request.transactional_id.is_some() && required == Required::Refusal {
+            required = Required::RefusalWhileUnchanged;
+        }
+        demands.push(Demand {
+            property: &INFO,
+            partition: *partition,
+            entry: Some(*partition),
+            required,
+            because,
+        });
+    }
+}
+
+fn sequence(leader: &ReplicaView<'_>, header: &BatchHeader) -> Option<Verdict> {
+    let known = leader.log.producers().known().get(&header.producer_id)?;
+    if header.producer_epoch < known.epoch {
+        return Some((Required::Refusal, "the producer has a newer epoch"));
+    }
+    let mut recent = known.batches.iter().filter(|_| header.producer_epoch == known.epoch);
+    let next = recent.clone().next_back().map_or(0, |last| sequence_after(last.last_sequence, 1));
+    let last = (sequence_after(header.base_sequence, header.last_offset_delta), header.last_offset_delta);
+    Some(if header.base_sequence == next {
+        (SEQUENCE_ERRORS, "the batch has the next sequence number")
+    } else if recent.any(|batch| (batch.last_sequence, batch.offset_delta) == last) {
+        (SEQUENCE_ERRORS, "the batch is the retry of a recent one")
+    } else {
+        (Required::Refusal, "the batch is out of sequence")
+    })
+}
+
+pub(in crate::observers::checkers) fn on_deletion(
+    broker: &Broker,
+    request: &DeleteRecordsRequest,
+    demands: &mut Vec<Demand>,
+) {
+    for &(partition, before) in &request.partitions {
+        let mut add = |required, because| {
+            demands.push(Demand { property: &INFO, partition, entry: Some(partition), required, because });
+        };
+        let Some(leader) = broker.replica(partition).filter(|view| view.role == Role::Leader) else {
+            add(Required::Refusal, "it is not the leader");
+            continue;
+        };
+        let offset = if before == HIGH_WATERMARK { leader.high_watermark } else { before };
+        if is_internal(partition.topic.name()) || !leader.log.config().cleanup.delete {
+            add(Required::Refusal, "the topic does not allow deletions");
+        } else if offset < Offset::ZERO || offset > leader.high_watermark {
+            add(Required::Refusal, "the offset is not committed");
+        } else {
+            add(INVALID_DELETION, "the offset is committed, and the topic allows deletions");
+            add(Required::DeletedBelow(offset), "the request has a higher offset");
+        }
+    }
+}
+
+/// Returns the result for a partition in a DeleteRecords response.
+pub(in crate::observers::checkers) fn low_watermark(
+    response: &Response,
+    partition: TopicPartition,
+) -> Option<Result<Offset, ErrorCode>> {
+    let Response::DeleteRecords(response) = response.parts().0 else { return None };
+    let (_, result) = response.partitions.iter().find(|(of, _)| *of == partition)?;
+    Some(result.map_err(ErrorCode::from))
+}

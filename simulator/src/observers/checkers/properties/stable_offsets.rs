@@ -1,0 +1,60 @@
+//! `stable-offsets`: OffsetFetch returns the committed offsets, and withholds those that a transaction may replace.
+//!
+//! A new owner of a partition that started at such an offset would process the transaction's input again.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Demand, Required};
+use kafka::era::Release;
+use kafka::group::coordinator::GroupCoordinator;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::messages::Response;
+use kafka::messages::offset_fetch::OffsetFetchRequest;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::stable_offsets as usize,
+    name: "stable-offsets",
+    claim: "only a group's coordinator answers OffsetFetch, and it returns the committed offsets. If the request \
+         requires stable offsets, it returns none for which an open transaction has a pending commit",
+    broken: "a consumer gets an offset that is not the stable committed one",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 9, 0),
+    source: "KIP-447",
+    excused: "an offset that changes between the request and its response is not checked",
+};
+
+pub(in crate::observers::checkers) fn on_request(
+    groups: &GroupCoordinator,
+    request: &OffsetFetchRequest,
+    demands: &mut Vec<Demand>,
+) {
+    let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(&request.group) };
+    let group = groups.group(&request.group);
+    for asked in request.partitions.iter().flatten() {
+        let transactions = group.into_iter().flat_map(|group| group.pending_txn_offsets.values());
+        let pending =
+            transactions.filter_map(|offsets| offsets.get(asked)).next().filter(|_| request.require_stable);
+        let (required, because) = if !groups.coordinates(partition.partition) {
+            (Required::RefusalWhileUnchanged, "it is not the coordinator of the group")
+        } else if let Some(pending) = pending {
+            (
+                Required::RefusalWhilePending(pending.appended_at),
+                "an open transaction has a commit for that partition",
+            )
+        } else {
+            let committed = group.and_then(|group| group.offsets.get(asked)).cloned();
+            (Required::Committed(committed), "the committed offset has not changed")
+        };
+        demands.push(Demand { property: &INFO, partition, entry: Some(*asked), required, because });
+    }
+}
+
+/// Returns the offset of a partition in an OffsetFetch response.
+pub(in crate::observers::checkers) fn fetched_offset(
+    response: &Response,
+    partition: TopicPartition,
+) -> Option<Offset> {
+    let Response::OffsetFetch(response) = response.parts().0 else { return None };
+    let (_, fetched) = response.partitions.iter().find(|(of, _)| *of == partition)?;
+    Some(fetched.as_ref().ok()?.offset)
+}

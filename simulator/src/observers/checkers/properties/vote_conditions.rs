@@ -1,0 +1,54 @@
+//! `vote-conditions`: a voter of the metadata quorum grants a vote only as Raft allows.
+
+use super::{PropertyInfo, PropertyKind};
+use crate::observers::checkers::exchanges::{Demand, Required};
+use kafka::era::Release;
+use kafka::messages::vote::VoteRequest;
+use kafka::raft::client::RaftClient;
+use kafka::raft::metadata_log::MetadataLog;
+use kafka::raft::quorum_state::Role;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::vote_conditions as usize,
+    name: "vote-conditions",
+    claim: "a voter grants no vote to a candidate with an older epoch or a shorter log, and none to a second \
+         candidate in one epoch. A leader, and a follower that has fetched from it, grant no pre-vote",
+    broken: "a voter of the metadata quorum grants a vote that it must refuse",
+    also_called: "",
+    kind: PropertyKind::Mechanism,
+    since: Release::new(3, 9, 0),
+    source: "KIP-595, KIP-996",
+    excused: "a voter repeats a vote that it has granted before",
+};
+
+pub(in crate::observers::checkers) fn on_request(
+    raft: &RaftClient,
+    request: &VoteRequest,
+    demands: &mut Vec<Demand>,
+) {
+    let Some(log) = raft.log() else { return };
+    let election = raft.election();
+    let is_pre_vote = request.pre_vote == Some(true);
+    let is_same_epoch = request.epoch == election.epoch;
+    let voted = election.voted.filter(|_| is_same_epoch && !is_pre_vote);
+    let has_leader = matches!(raft.role(), Role::Leader(_) | Role::Follower { has_fetched: true, .. });
+    let mut required = Required::NoVote;
+    let because = if request.epoch < election.epoch {
+        "the candidate has an older epoch"
+    } else if voted == Some(request.candidate) {
+        return;
+    } else if voted.is_some() {
+        "it has voted for another candidate in that epoch"
+    } else if request.log_end < log.end() {
+        "the candidate has a shorter log"
+    } else if is_same_epoch && has_leader {
+        if is_pre_vote {
+            required = Required::NoVoteWhileUnchanged;
+        }
+        "that epoch has a working leader"
+    } else {
+        return;
+    };
+    let partition = MetadataLog::partition();
+    demands.push(Demand { property: &INFO, partition, entry: None, required, because });
+}

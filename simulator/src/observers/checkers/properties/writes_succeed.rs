@@ -1,0 +1,77 @@
+//! `writes-succeed`: once the cluster is stable, a producer that never gives up has written its records.
+//!
+//! `sends-are-answered` is satisfied by an error, so it would not notice a cluster that refuses every write.
+
+use super::stable_offset_arrives::coordinators_can_write;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::base::nodes::Status;
+use crate::observers::checkers::excuse::{can_write, knows_nobody};
+use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::observers::checkers::memory::history::History;
+use crate::observers::checkers::memory::transactions::End;
+use kafka::command::ClientError;
+use kafka::era::Release;
+use kafka::error::KafkaError;
+use kafka::ids::Offset;
+
+pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::PropertyIndex::writes_succeed as usize,
+    name: "writes-succeed",
+    claim: "at the end of the run, a producer with unlimited retries, whose delivery.timeout.ms is longer than the \
+         run, has written all its records, and has committed the transactions that it tried to commit",
+    broken: "a producer that never gives up cannot write",
+    also_called: "",
+    kind: PropertyKind::Liveness,
+    since: Release::NEXT,
+    source: "",
+    excused: "the property does not apply without an active controller, to a partition or a coordinator that cannot \
+         write, to a record that is too large, or to a producer that has stopped or whose known brokers are all down",
+};
+
+pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+    let (ledger, nodes) = (context.ledger, context.nodes);
+    if !context.in_force(&INFO) || nodes.active_controller().is_none() {
+        return;
+    }
+    let now = context.at;
+    for send in ledger.sends().filter(|send| ledger.still_retries(send.producer, now) && !send.is_orphan) {
+        let Some(committed_log) = history.get(send.partition).filter(|it| can_write(it, nodes)) else {
+            continue;
+        };
+        let transaction = ledger.transactions.of(send.id);
+        let is_running =
+            nodes.slot(send.producer).status == Status::Up && !knows_nobody(send.producer, nodes);
+        let is_transactional = ledger.transactions.is_transactional(send.producer);
+        if !is_running || is_transactional && !coordinators_can_write(history, nodes) {
+            continue;
+        }
+        let Some(problem) = problem(send, transaction.map(|it| it.end)) else { continue };
+        let line = format!(
+            "{} sent {} to {}, but {problem}.",
+            nodes.name(send.producer),
+            send.name(),
+            send.partition
+        );
+        context.find(&INFO, committed_log, Offset::ZERO, || vec![line]);
+    }
+}
+
+fn problem(send: &Send, transaction: Option<End>) -> Option<String> {
+    match (&send.outcome, transaction) {
+        (
+            Outcome::Failed(
+                _,
+                ClientError::Kafka(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge),
+                _,
+            ),
+            _,
+        ) => None,
+        (Outcome::Failed(_, error, _), _) => Some(format!("the send() call failed with {error:?}")),
+        (Outcome::Open, _) => Some("the record was never acknowledged".to_owned()),
+        (Outcome::Acked(..), Some(End::Committing)) => {
+            Some("the commit of its transaction never ended".to_owned())
+        }
+        (Outcome::Acked(..), Some(End::Unknown)) => Some("the commit of its transaction failed".to_owned()),
+        (Outcome::Acked(..), _) => None,
+    }
+}

@@ -1,0 +1,99 @@
+//! Optional features of generated scenarios in which a broker starts with a damaged disk, or moves a replica between
+//! its log directories.
+
+use super::{Draft, broker_role, require, when};
+use crate::scenarios::condition::{Condition, IsrIs};
+use crate::scenarios::step::{DiskStep, Fault, LogDirFault, LogDirStep, MoveReplica, Rot, Step};
+use crate::scenarios::words::{Many, Partition, Role, Table};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::log::LOG_DIRS;
+use crate::search::explore::profile::Profile;
+use crate::search::explore::settings::{broker, millis, set};
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+use kafka::messages::alter_replica_log_dirs::moves_replicas;
+use kafka::time::Micros;
+
+/// The time that a plan allows for a broker to stop or to start.
+const RESTART: Micros = Micros::from_millis(3_000);
+
+impl Draft<'_> {
+    /// Chooses a replica, and gives its broker two log directories if the release supports that.
+    fn replica_with_two_directories(&mut self, draw: Draw) -> Option<(TopicPartition, Role)> {
+        let is_supported = match self.has_quorum() {
+            true => self.has_api(ApiKey::AssignReplicasToDirs, 0),
+            false => moves_replicas(self.era.release),
+        };
+        // The other disk faults of a plan name their files relative to a single log directory.
+        require(is_supported && !self.has_step(|step| matches!(step, Step::Disk(_))))?;
+        let (of, replicas) = self.partition(draw, 3);
+        let name = broker(draw.of(4, &replicas) as u32);
+        let (_, settings) = self.cluster.brokers.0.0.iter_mut().find(|(known, _)| *known == name)?;
+        settings.replace("log.dirs", LOG_DIRS.join(","));
+        Some((of, Role::Node(name)))
+    }
+}
+
+/// Restarts a broker while its second log directory is broken, and again after the directory was repaired.
+pub(super) fn start_with_failed_directory(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let (_, node) = plan.replica_with_two_directories(draw)?;
+    let mut at = plan.moment(draw);
+    for fault in [LogDirFault::Broken, LogDirFault::Repaired] {
+        plan.at(at, Step::Shutdown(node.clone()));
+        at = at + RESTART;
+        plan.at(at, Step::Kill(node.clone()));
+        plan.at(at, Step::LogDir(LogDirStep { at: node.clone(), dir: Some(LOG_DIRS[1].to_owned()), fault }));
+        plan.at(at, Step::Restart(node.clone()));
+        at = at + RESTART + millis(draw.up_to(5, 4_000));
+    }
+    Some(())
+}
+
+/// Moves a replica to each log directory in turn. The second request often cancels the first move.
+pub(super) fn move_there_and_back(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let (of, node) = plan.replica_with_two_directories(draw)?;
+    let mut at = plan.moment(draw);
+    for to in draw.shuffled(5, &LOG_DIRS) {
+        let throttle = draw.of(7, &[None, Some(500)]);
+        let step =
+            MoveReplica { of: Partition(of), at: node.clone(), to: to.to_owned(), throttle, refused: None };
+        plan.operate(at, of, vec![Step::MoveReplica(step)]);
+        at = at + millis(draw.of(8, &[5, 300, 3_000]));
+    }
+    Some(())
+}
+
+/// The topic of [`corrupt_after_failed_start`].
+pub(in crate::search::explore) const CORRUPTED_TOPIC: &str = "corrupted";
+
+/// Shuts a follower down cleanly, lets its next start fail on an unreadable segment, and corrupts that segment before
+/// the start after that. Once the follower is in the ISR again, the leader loses its disk.
+pub(super) fn corrupt_after_failed_start(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.profile == Profile::Durability && !plan.has_step(|step| matches!(step, Step::LogDir(_))))?;
+    require(plan.cluster.brokers.0.0.iter().all(|(_, settings)| settings.get("log.dirs").is_none()))?;
+    let replicas = draw.shuffled(4, &Vec::from_iter(0..plan.shape.brokers as i32))[..2].to_vec();
+    let mut budget = plan.budget.clone();
+    require(replicas.iter().all(|id| budget.may_damage(*id as u32)))?;
+    plan.budget = budget;
+    let (leader, follower) = (broker_role(replicas[0]), broker_role(replicas[1]));
+    let mut settings = Table::default();
+    set(&mut settings, "min.insync.replicas", 2);
+    let of = plan.add_topic(CORRUPTED_TOPIC, replicas, settings);
+    plan.at(Micros::ZERO, Step::Produce(plan.records(of, CORRUPTED_TOPIC)));
+
+    let file = format!("{of}/{:020}.log", 0);
+    let disk = |at: &Role, fault| Step::Disk(DiskStep { at: at.clone(), fault });
+    let stops = plan.last_moment();
+    let (fails, starts) = (stops + RESTART, stops + RESTART + RESTART);
+    plan.at(stops, Step::Shutdown(follower.clone()));
+    plan.at(fails, disk(&follower, Fault::Unreadable(file.clone())));
+    plan.at(fails, Step::Restart(follower.clone()));
+    plan.at(starts, Step::Kill(follower.clone()));
+    plan.at(starts, disk(&follower, Fault::Readable(file.clone())));
+    plan.at(starts, disk(&follower, Fault::Rot(Rot { file, position: -2 })));
+    plan.at(starts + plan.shape.session, Step::Restart(follower.clone()));
+    let is_in_sync = Condition::Isr(IsrIs { of: Partition(of), is: Many(vec![leader.clone(), follower]) });
+    let loss = vec![Step::Kill(leader.clone()), disk(&leader, Fault::Wipe)];
+    plan.at(starts + plan.shape.session + RESTART, when(is_in_sync, Micros::ZERO, loss));
+    Some(())
+}

@@ -1,0 +1,140 @@
+//! Optional features of generated scenarios whose fault lasts for minutes, or never ends. Each has a topic and clients
+//! of its own, so that the other clients of the plan can recover.
+
+use super::{Draft, broker_role, require, when};
+use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::condition::{Condition, IsrIs, LeaderIs};
+use crate::scenarios::step::{Between, Cut, Messages, Produce, StartWord, Step, Subscribe};
+use crate::scenarios::words::{Many, Partition, Role, Span, Table};
+use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::profile::Profile;
+use crate::search::explore::settings::{METADATA_AGE, millis, set};
+use kafka::command::StartAt;
+use kafka::config::{ConfigKind, default_of};
+use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+/// Returns a step that holds the requests of an API from one node, until the `release` step with this name.
+fn hold(name: &str, api: &str, from: Role, to: Option<Role>) -> Step {
+    let (api, name) = (Some(api.to_owned()), Some(name.to_owned()));
+    Step::Hold(Messages { api, from: Some(from), to, response: false, count: None, name })
+}
+
+/// Lets a consumer read from a follower in its rack. After the recovery, that follower stops replicating, and the
+/// consumer can no longer reach it. The consumer must return to the leader.
+pub(super) fn unreachable_read_replica(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const CONSUMER: &str = "consumer-20";
+    const SELECTOR: &str = "replica.selector.class";
+    const TOPIC: &str = "nearby";
+    default_of(ConfigKind::Broker, plan.era, SELECTOR)?;
+    require(
+        plan.profile == Profile::Everything && plan.shape.transactional.is_empty() && draw.one_in(20, 3),
+    )?;
+    require(plan.cluster.brokers.0.0.iter().all(|(_, settings)| settings.get("broker.rack").is_none()))?;
+    let replicas = draw.shuffled(4, &Vec::from_iter(0..plan.shape.brokers as i32))[..2].to_vec();
+    let (leader, follower) = (broker_role(replicas[0]), broker_role(replicas[1]));
+    set(&mut plan.cluster.settings, SELECTOR, "org.apache.kafka.common.replica.RackAwareReplicaSelector");
+    for (id, (_, settings)) in (0..).zip(&mut plan.cluster.brokers.0.0) {
+        set(settings, "broker.rack", if id == replicas[1] { "east" } else { "west" });
+    }
+    let of = plan.add_topic(TOPIC, replicas, Table::default());
+    let (assign, from) = (Some(Many(vec![Partition(of)])), Some(StartWord(StartAt::Earliest)));
+    let mut spec = ClientSpec { assign, from, ..ClientSpec::default() };
+    set(&mut spec.settings, "client.rack", "east");
+    set(&mut spec.settings, "request.timeout.ms", 11_000);
+    set(&mut spec.settings, "metadata.max.age.ms", METADATA_AGE.millis());
+    plan.add_client(CONSUMER, spec);
+
+    let is_healthy = Condition::All(vec![
+        Condition::Leader(LeaderIs { of: Partition(of), is: Some(leader.clone()), epoch: None }),
+        Condition::Isr(IsrIs { of: Partition(of), is: Many(vec![leader.clone(), follower.clone()]) }),
+    ]);
+    let consumer = Many(vec![Role::Node(CONSUMER.to_owned())]);
+    let faults = vec![
+        Step::Cut(Cut { from: Many(vec![follower.clone()]), to: consumer, one_way: false }),
+        hold(TOPIC, "Fetch", follower, Some(leader)),
+        Step::Produce(plan.records(of, TOPIC)),
+    ];
+    // The consumer needs several connection timeouts, each of which is longer than the one before.
+    plan.cleanup.extend([when(is_healthy, Micros::ZERO, faults), Step::RunFor(Span(millis(120_000)))]);
+    plan.unchecked.extend([
+        "isr-refills",
+        "high-watermark-arrives",
+        "log-start-arrives",
+        "operations-finish",
+    ]);
+    Some(())
+}
+
+/// Lets the static leader of a group stop polling for good, just after its SyncGroup request was lost. The coordinator
+/// must go on without it.
+pub(super) fn hanging_group_leader(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const NAMES: [&str; 2] = ["consumer-21", "consumer-22"];
+    const TOPIC: &str = "idle";
+    default_of(ConfigKind::Consumer, plan.era, "group.instance.id")?;
+    require(plan.profile == Profile::Groups && draw.one_in(20, 3))?;
+    plan.add_topic(TOPIC, plan.partition(draw, 3).1, Table::default());
+    for name in NAMES {
+        let mut spec = ClientSpec::default();
+        set(&mut spec.settings, "group.id", TOPIC);
+        set(&mut spec.settings, "group.instance.id", name);
+        // Either timeout would end the rebalance before liveness is checked.
+        set(&mut spec.settings, "session.timeout.ms", 600_000);
+        set(&mut spec.settings, "request.timeout.ms", 600_000);
+        set(&mut spec.settings, "heartbeat.interval.ms", 1_000);
+        set(&mut spec.settings, "max.poll.interval.ms", 10_000);
+        plan.add_client(name, spec);
+    }
+    let [leader, other] = NAMES.map(|name| Many(vec![name.to_owned()]));
+    let subscribe =
+        |by| Step::Subscribe(Subscribe { by, to: Some(Many(vec![TOPIC.to_owned()])), pattern: None });
+    let node = Role::Node(NAMES[0].to_owned());
+    let coordinator = Role::Leader(TopicPartition::new(OFFSETS_TOPIC, 0));
+    // These steps follow the repairs, which would release the request.
+    plan.cleanup.extend([
+        subscribe(leader.clone()),
+        Step::RunFor(Span(millis(8_000))),
+        hold(TOPIC, "SyncGroup", node.clone(), None),
+        subscribe(other),
+        Step::RunFor(Span(millis(2_500))),
+        Step::StopPolling(leader),
+        Step::RunFor(Span(millis(10))),
+        Step::Reset(Between { between: [node, coordinator] }),
+    ]);
+    Some(())
+}
+
+/// Holds the first batch of a transaction until the transaction has timed out, and the leader has looked for expired
+/// producers. The batch must not start a transaction that nobody ends.
+pub(super) fn very_late_batch(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const PRODUCER: &str = "producer-21";
+    const TOPIC: &str = "late";
+    const INTERVAL: &str = "producer.id.expiration.check.interval.ms";
+    require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
+    let delay = if default_of(ConfigKind::Broker, plan.era, INTERVAL).is_some() {
+        set(&mut plan.cluster.settings, INTERVAL, 1_000);
+        millis(10_000)
+    } else {
+        // The interval is ten minutes, and such a run costs as much as twenty others.
+        require(draw.one_in(20, 16))?;
+        millis(610_000)
+    };
+    let of = plan.add_topic(TOPIC, plan.partition(draw, 3).1, Table::default());
+    let mut spec = ClientSpec::default();
+    set(&mut spec.settings, "transactional.id", TOPIC);
+    set(&mut spec.settings, "transaction.timeout.ms", 2_000);
+    plan.add_client(PRODUCER, spec);
+    let (by, node) = (Many(vec![PRODUCER.to_owned()]), Role::Node(PRODUCER.to_owned()));
+    let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };
+    let begins = plan.last_moment();
+    plan.at(Micros::ZERO, Step::Init(by.clone()));
+    plan.at(begins, hold(TOPIC, "Produce", node.clone(), None));
+    plan.at(begins, Step::Begin(by));
+    plan.at(begins + millis(1), Step::Produce(write));
+    // A running producer would close its connection when the request times out, and the batch would be lost.
+    plan.at(begins + millis(1_000), Step::Pause(node.clone()));
+    plan.at(begins + delay, Step::Release(TOPIC.to_owned()));
+    plan.at(begins + delay + millis(1_000), Step::Kill(node));
+    Some(())
+}

@@ -1,0 +1,100 @@
+//! Evidence of the known flaws in which a consumer group or a share group skips records.
+
+use super::Run;
+use crate::base::nodes::Process;
+use crate::observers::checkers::Violation;
+use crate::observers::checkers::share::account::Fate;
+use crate::simulation::World;
+use kafka::broker::Broker;
+use kafka::command::Delivery;
+use kafka::ids::NodeId;
+use kafka::time::Timestamp;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A committed offset of a consumer group without members.
+struct IdleOffset {
+    coordinator: NodeId,
+    group: Arc<str>,
+    /// When `offsets.retention.minutes` have passed since the commit.
+    due: Timestamp,
+}
+
+/// Returns whether the violation is that this consumer group has skipped records.
+fn is_about(violation: &Violation, group: &str) -> bool {
+    violation.report.iter().any(|line| line.starts_with(&format!("group {group} ")))
+}
+
+/// Searches the failing run for an empty group whose offset expired on time, and had not passed the skipped record.
+pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut idle = Vec::<IdleOffset>::new();
+    run.first(|world| {
+        let has_expired = |offset: &IdleOffset| {
+            let is_due = world.wall_clock(offset.coordinator) >= offset.due;
+            world.nodes.broker(offset.coordinator).map(Broker::groups).is_some_and(|groups| {
+                let group = groups.group(&offset.group);
+                is_due
+                    && groups.coordinates(groups.partition_of(&offset.group))
+                    && group.is_none_or(|group| !group.offsets.contains_key(&partition))
+            })
+        };
+        let expired = idle.drain(..).filter(has_expired).find(|it| is_about(violation, &it.group));
+        for (coordinator, broker) in world.nodes.brokers() {
+            let groups = broker.groups();
+            for group in groups.groups() {
+                let Some(stored) = group.offsets.get(&partition) else { continue };
+                let is_empty =
+                    groups.committed_consumer_group(&group.name).is_some_and(|it| it.members.is_empty());
+                if is_empty && stored.committed.offset <= violation.offset {
+                    let retention = groups.offsets_retention().millis() as i64;
+                    let due = Timestamp(stored.committed.commit_timestamp.0 + retention);
+                    idle.push(IdleOffset { coordinator, group: group.name.clone(), due });
+                }
+            }
+        }
+        let millis = world.now().millis();
+        expired.map(|IdleOffset { group, .. }| {
+            format!("Group {group} had no members, and lost its offset of {partition} at {millis} ms.")
+        })
+    })
+}
+
+pub(super) fn reset_before_first_commit(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    // Where each group without a committed offset has started last. Its earlier offsets may have expired.
+    let mut starts = BTreeMap::new();
+    run.first(|world| {
+        let groups = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
+        for group in groups.filter(|it| it.offsets.contains_key(&partition)) {
+            starts.remove(&group.name);
+        }
+        world.deliveries().iter().find_map(|(node, delivery)| {
+            let Delivery::PositionReset { partition: of, from: None, to } = delivery else { return None };
+            let Process::Consumer(consumer) = &*world.nodes.slot(*node).process else { return None };
+            let group = consumer.member().filter(|_| *of == partition)?.membership.group();
+            let earlier = starts.insert(group.clone(), *to)?;
+            ((earlier..*to).contains(&violation.offset) && is_about(violation, group)).then(|| {
+                let millis = world.now().millis();
+                format!("Group {group} had not committed yet, and started {partition} again at offset {to} at {millis} ms.")
+            })
+        })
+    })
+}
+
+pub(super) fn finished_offsets_reused(world: &World, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    world.checks.history.get(partition)?.unclean?;
+    world.checks.share_accounts(&world.nodes).iter().find_map(|account| {
+        let group = &account.group;
+        let is_reported = violation.report.iter().any(|line| line.starts_with(&format!("share group {group} ")));
+        let offset = account.entries.iter().find(|entry| entry.fate == Fate::Skipped)?.offsets.start;
+        let is_reused = account.reused.iter().any(|offsets| offsets.contains(&offset));
+        (account.partition == partition && is_reported && is_reused).then(|| {
+            format!(
+                "Offset {offset} of {partition} got a new record after an unclean election, and group {group} had \
+                 finished it."
+            )
+        })
+    })
+}

@@ -1,0 +1,76 @@
+//! Evidence of the known flaws in which a producer duplicates or reorders its own records.
+
+use super::Run;
+use crate::base::nodes::Process;
+use crate::observers::checkers::Violation;
+use crate::observers::checkers::ledger::{Outcome, Send};
+use crate::simulation::World;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::producer::batches::ProducerBatch;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns the batches that producers have sent to a partition, and that are not complete.
+fn unfinished(world: &World, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
+    let producers = world.nodes.slots.iter().filter_map(|slot| match &*slot.process {
+        Process::Producer(producer) => Some(producer),
+        _ => None,
+    });
+    producers.flat_map(move |producer| producer.unfinished(partition)).map(|(batch, _)| batch)
+}
+
+/// Searches the failing run for a batch that was committed before and after its producer had given it a new epoch. The
+/// second copy must be at the offset of the violation.
+pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    // The producer id, epoch and sequence number are part of a batch's CRC.
+    let mut earlier_crcs = BTreeMap::new();
+    let world = run.watch(|world| {
+        for batch in unfinished(world, partition).filter(|batch| !batch.earlier_crcs.is_empty()) {
+            for entry in batch.records.entries() {
+                earlier_crcs.insert(entry.header.crc, batch.earlier_crcs.clone());
+            }
+        }
+    })?;
+    let log = world.checks.history.get(partition)?;
+    let again = log.committed_with(violation.offset)?.batch;
+    let earlier = earlier_crcs.get(&again.crc)?;
+    let mut before = log.committed.iter().map(|it| it.batch).take_while(|batch| *batch != again);
+    let first = before.find(|batch| batch.crc != again.crc && earlier.contains(&batch.crc))?;
+    Some(format!(
+        "The producer resent the batch at offset {first} of {partition} in a new epoch, and it was committed again at \
+         offset {again}.",
+        first = first.base_offset,
+        again = again.base_offset
+    ))
+}
+
+/// Searches the failing run for a record of a split batch that a later record of its producer has overtaken. One of the
+/// two must be at the offset of the violation.
+pub(super) fn overtaken_part(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut split = BTreeSet::new();
+    let world = run.watch(|world| {
+        for batch in unfinished(world, partition).filter(|batch| batch.splits > 0) {
+            split.extend(batch.parts().map(|part| part.send));
+        }
+    })?;
+    let acknowledged = |send: &Send| -> Option<Offset> {
+        match send.outcome {
+            Outcome::Acked(_, offset) if send.partition == partition => offset,
+            _ => None,
+        }
+    };
+    let ledger = &world.checks.ledger;
+    split.into_iter().filter_map(|id| ledger.get(id)).find_map(|part| {
+        let offset = acknowledged(part)?;
+        let later = ledger.sends().filter(|send| send.producer == part.producer && send.id > part.id);
+        let overtaking = later
+            .filter_map(acknowledged)
+            .find(|other| *other < offset && [offset, *other].contains(&violation.offset))?;
+        Some(format!(
+            "{producer} split the batch with the record at offset {offset} of {partition}. Its later record at offset \
+             {overtaking} was written first.",
+            producer = world.nodes.name(part.producer)
+        ))
+    })
+}
