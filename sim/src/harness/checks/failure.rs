@@ -1,7 +1,7 @@
 //! The ways in which a service can fail, each with its sentence.
 
 use super::baseline::named;
-use super::finding::{Breach, Finding};
+use super::finding::{Breach, Delay, Finding};
 use super::flow::Flow;
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Position, ServiceHistory};
@@ -54,6 +54,9 @@ pub(crate) struct ServiceFailure {
     /// The first of these records.
     #[serde(skip)]
     pub finding: Option<Finding>,
+    /// The delay that `--fail-on delay` does not allow.
+    #[serde(skip)]
+    pub delay: Option<Delay>,
     /// Whether no record at all has reached the output, which suggests a wrong topic or id.
     #[serde(skip)]
     pub has_no_output: bool,
@@ -83,6 +86,7 @@ impl ServiceFailure {
             ids: Vec::new(),
             count: 0,
             finding: None,
+            delay: None,
             has_no_output: false,
             instance,
             output: None,

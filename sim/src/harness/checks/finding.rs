@@ -1,6 +1,7 @@
 //! What can be wrong with the output for one id.
 
 use crate::harness::history::Position;
+use kafka::time::{Micros, Time};
 use simulator::scenarios::verbs::expectation::Dataset;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,4 +44,14 @@ pub(crate) struct Finding {
     pub breach: Breach,
     /// The number of equal outputs that the id has without faults, if that is what it is compared with.
     pub without_faults: Option<usize>,
+}
+
+/// How long an input has waited for its first output.
+#[derive(Clone, Debug)]
+pub(crate) struct Delay {
+    pub span: Micros,
+    pub id: Box<str>,
+    pub input: Position,
+    /// When the input was committed.
+    pub since: Time,
 }

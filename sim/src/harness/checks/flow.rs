@@ -1,14 +1,13 @@
 //! Compares the ids in the input of an expectation with those in its outputs.
 
 use super::baseline::abandoned;
-use super::finding::{Breach, Finding};
+use super::finding::{Breach, Delay, Finding};
 use super::records::{Records, committed, unfinished};
 use crate::harness::history::baseline::Baseline;
 use crate::harness::history::{Entry, Lane, Positions, ServiceHistory, State, entries_of};
 use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
-use kafka::time::Micros;
 use simulator::base::markers::feed_of;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use simulator::simulation::system::Caller;
@@ -47,8 +46,8 @@ pub(crate) struct Flow {
     pub repeated: Vec<Box<str>>,
     /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
     pub split_keys: BTreeSet<Bytes>,
-    /// The longest time from the commit of an input to that of its first output, with the id.
-    pub longest_delay: Option<(Micros, Box<str>)>,
+    /// The longest time from the commit of an input to that of its first output.
+    pub longest_delay: Option<Delay>,
     /// For an expectation that has no baseline to compare with: a partition that the service seems to have given up.
     pub abandoned: Option<TopicPartition>,
     /// Why the logs cannot be compared. There are no findings then.
@@ -278,8 +277,9 @@ impl Flow {
             return;
         }
         let delay = first_output.max(input.at).since(input.at);
-        if self.longest_delay.as_ref().is_none_or(|(longest, _)| delay > *longest) {
-            self.longest_delay = Some((delay, id.into()));
+        if self.longest_delay.as_ref().is_none_or(|longest| delay > longest.span) {
+            self.longest_delay =
+                Some(Delay { span: delay, id: id.into(), input: input.position, since: input.at });
         }
     }
 

@@ -1,7 +1,7 @@
 //! What a run shows about a service besides its guarantees. A remark fails the run only with `--fail-on`.
 
 use super::baseline::named;
-use super::finding::Breach;
+use super::finding::{Breach, Delay};
 use super::flow::Flow;
 use crate::harness::history::conduct::{Conduct, Series, Trouble};
 use crate::harness::history::{ClusterHistory, Entry, ServiceHistory, entries_of};
@@ -33,6 +33,9 @@ const COMMIT_TIME: Micros = Micros(35_000_000);
 /// How long the command of a feed must have failed until the end, to be reported.
 const REFUSAL_TIME: Micros = Micros(30_000_000);
 
+/// A delay that no default timeout of a client explains. It is above Java's `delivery.timeout.ms`.
+const LONG_DELAY: Micros = Micros(120_000_000);
+
 /// The errors after which a member only has to join its group again.
 const REJOIN: [&str; 5] = [
     "REBALANCE_IN_PROGRESS",
@@ -59,6 +62,10 @@ pub(crate) struct Remark {
 /// Returns a duration as in `12.4 s`.
 pub(crate) fn in_seconds(span: Micros) -> String {
     format!("{}.{} s", span.millis() / 1000, span.millis() / 100 % 10)
+}
+
+pub(super) fn longest_delay(flows: &[Flow]) -> Option<&Delay> {
+    flows.iter().filter_map(|flow| flow.longest_delay.as_ref()).max_by_key(|delay| (delay.span, &delay.id))
 }
 
 struct Remarks<'a> {
@@ -147,14 +154,15 @@ impl Remarks<'_> {
     }
 
     fn of_delay(&mut self, flows: &[Flow]) {
-        let Some((delay, id)) = flows.iter().filter_map(|flow| flow.longest_delay.as_ref()).max() else {
-            return;
-        };
+        let Some(delay) = longest_delay(flows) else { return };
         let strictness = &self.service.plan.strictness;
+        let is_checked = strictness.remarks.contains(&RemarkKind::Delay);
+        let hint =
+            if delay.span > LONG_DELAY && !is_checked { ", which only --fail-on delay checks" } else { "" };
         self.all.push(Remark {
             kind: RemarkKind::Delay,
-            message: format!("longest delay {} ({})", in_seconds(*delay), named(id)),
-            fails: strictness.remarks.contains(&RemarkKind::Delay) && *delay > strictness.longest_delay,
+            message: format!("longest delay {} ({}){hint}", in_seconds(delay.span), named(&delay.id)),
+            fails: is_checked && delay.span > strictness.longest_delay,
             instance: None,
         });
     }
@@ -241,13 +249,20 @@ impl Remarks<'_> {
                 continue;
             };
             // While others commit, a member that has lived only briefly may not have come to its first commit.
-            let had_time = !has_commits || last >= first + COMMIT_TIME;
+            let had_time = !has_commits || last >= first.max(self.last_start(instance, last)) + COMMIT_TIME;
             if own.is_some_and(|own| own.is_member && !own.has_committed) && had_time {
                 let message =
                     format!("{instance} is in a group and receives records, but never commits an offset");
                 self.add(RemarkKind::NoCommit, Some(instance), message);
             }
         }
+    }
+
+    /// Returns when the process began that was `instance` at the time `at`.
+    fn last_start(&self, instance: InstanceId, at: Time) -> Time {
+        let own = self.cluster.incidents.iter().filter(|one| one.instance == Some(instance) && one.at <= at);
+        let starts = own.filter(|one| matches!(one.what, What::Started | What::Added));
+        starts.map(|one| one.at).max().unwrap_or(Time::ZERO)
     }
 
     /// Returns whether Trial would have seen the work of an instance that has neither received nor written a record.

@@ -196,7 +196,11 @@ impl ServiceVerdict {
         verdict.require_judgements(history);
         for remark in verdict.remarks.iter().filter(|remark| remark.fails) {
             let message = format!("{} (--fail-on {})", remark.text(), remark.kind.name());
-            verdict.failures.push(ServiceFailure::new(Kind::Remarked(remark.kind), message, remark.instance));
+            let mut failure = ServiceFailure::new(Kind::Remarked(remark.kind), message, remark.instance);
+            if remark.kind == RemarkKind::Delay {
+                failure.delay = remarks::longest_delay(&flows.all).cloned();
+            }
+            verdict.failures.push(failure);
         }
         verdict.failures.shared_sort_by_key(|failure| failure.kind);
         verdict

@@ -120,7 +120,8 @@ fn listed(lost: &[LostRecord]) -> Vec<String> {
             ),
         }
     };
-    shortened(runs.clone().map(line), runs.count()).collect()
+    let runs = Vec::from_iter(runs);
+    shortened(runs.iter().copied().map(line), runs.len()).collect()
 }
 
 fn application_losses(application: &Application) -> Vec<String> {

@@ -55,6 +55,10 @@ pub(crate) fn summary(coverage: &Coverage) -> Vec<String> {
     let untried = by_kind(coverage.untried());
     let (partly, never): (Vec<&str>, Vec<&str>) =
         untried.keys().partition(|kind| coverage.verbs.contains(*kind));
+    let only_as_parts = Vec::from_iter(partly.iter().copied().filter(|kind| !hit.contains_key(kind)));
+    if !only_as_parts.is_empty() {
+        lines.push(format!("  only as parts of those: {}", only_as_parts.join(", ")));
+    }
     let mut clauses = Vec::new();
     if !never.is_empty() {
         clauses.push(never.join(", "));
@@ -90,15 +94,17 @@ mod tests {
     fn the_summary_names_what_took_effect_and_what_was_never_tried() {
         let kill = |point, api| Cell::at("kill_instance", point, Target::Api(api));
         let hit = [(kill(Point::After, ApiKey::OffsetCommit), 2), (Cell::at_any_time("cut"), 1)];
-        let untried = [kill(Point::Before, ApiKey::Produce), Cell::at_any_time("reassign")];
+        let untried =
+            [kill(Point::Before, ApiKey::Produce), Cell::at_any_time("reassign"), Cell::at_any_time("hold")];
         let possible = hit.iter().map(|(cell, _)| *cell).chain(untried).collect();
         assert_eq!(
-            summary(&Coverage { possible, hit: hit.into(), verbs: ["kill_instance", "cut"].into() }),
+            summary(&Coverage { possible, hit: hit.into(), verbs: ["kill_instance", "cut", "hold"].into() }),
             [
-                "3 random faults took effect, in 2 of the 4 possible combinations of kind and moment",
+                "3 random faults took effect, in 2 of the 5 possible combinations of kind and moment",
                 "  2 kill_instance: after OffsetCommit",
                 "  at any time: 1 cut",
-                "never tried: reassign; further combinations: 1 of kill_instance",
+                "  only as parts of those: hold",
+                "never tried: reassign; further combinations: 1 of hold, 1 of kill_instance",
             ]
         );
         assert!(summary(&Coverage::default()).is_empty());

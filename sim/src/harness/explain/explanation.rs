@@ -7,7 +7,7 @@ use super::shape::Shape;
 use super::wording::{Actor, Event, is_forced_expiry, is_injected, seconds, stall};
 use super::{mistake, reported};
 use crate::harness::checks::failure::{Kind, ServiceFailure};
-use crate::harness::checks::finding::Finding;
+use crate::harness::checks::finding::{Delay, Finding};
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::named;
 use crate::harness::history::audit::RecordFailure;
@@ -52,13 +52,26 @@ impl Explanation {
     /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
     pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
         let service = cluster.service.as_ref().expect("a failure is about a service");
-        let counted_since = (failure.kind == Kind::Behind).then(|| start_of_stall(service, cluster));
-        let traffic_of =
-            |followed| cluster.recording.as_ref()?.traffic(&Followed { counted_since, ..followed });
+        let stalled_since = (failure.kind == Kind::Behind).then(|| start_of_stall(service, cluster));
+        let counted = match &failure.delay {
+            Some(delay) => Some(delay.since..delay.since + delay.span),
+            None => stalled_since.map(|since| since..Time::NEVER),
+        };
+        let traffic_of = |followed| {
+            cluster.recording.as_ref()?.traffic(&Followed { counted: counted.clone(), ..followed })
+        };
         let Some(finding) = failure.finding.as_ref().filter(|finding| finding.input.is_some()) else {
             let mut explanation = Explanation::of_process(failure, cluster);
             if let Some(traffic) = traffic_of(Followed::default()) {
                 explanation.complete(&traffic, cluster);
+            }
+            if let Some(Delay { span, id, input, since }) = &failure.delay {
+                let place =
+                    input.place().map(|(partition, offset)| format!(" at offset {offset} of {partition}"));
+                let (from, until) = (seconds(*since), seconds(*since + *span));
+                explanation.remark =
+                    Some(format!("{} waited{} from {from} to {until}", named(id), place.unwrap_or_default()));
+                explanation.focus = Some(*since);
             }
             return Some(explanation);
         };
@@ -73,7 +86,7 @@ impl Explanation {
         if failure.kind == Kind::Behind {
             explanation.add_last_fatal_error(cluster);
             // The record may have come long after the fault that has stalled the service, but never before it.
-            explanation.focus = counted_since;
+            explanation.focus = stalled_since;
         }
         explanation.complete(&traffic, cluster);
         // A marker is long, and the message of the failure has it.

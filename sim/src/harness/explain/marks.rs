@@ -20,6 +20,10 @@ pub(crate) fn marks_for(instance: InstanceId, history: &History) -> Vec<Mark> {
     }
     let faults = cluster.recording.as_ref().map_or(Vec::new(), |recording| recording.faults());
     events.extend(faults.iter().filter(|fault| cluster.is_fault_of_cluster(fault)).map(Event::of_fault));
+    // An added instance has not met the earlier faults.
+    if let Some(start) = cluster.incidents.iter().find(|incident| incident.instance == Some(instance)) {
+        events.retain(|event| event.at >= start.at);
+    }
     events.shared_sort_by_key(|event| event.at);
     events
         .into_iter()

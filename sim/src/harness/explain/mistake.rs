@@ -25,12 +25,7 @@ const MEMBER_SINCE: i16 = 3;
 pub(super) fn followed(finding: &Finding) -> Followed {
     let others =
         if let Breach::Overtaken { by, .. } = &finding.breach { vec![by.clone()] } else { Vec::new() };
-    Followed {
-        id: finding.id.clone(),
-        place: finding.input.and_then(Position::place),
-        others,
-        counted_since: None,
-    }
+    Followed { id: finding.id.clone(), place: finding.input.and_then(Position::place), others, counted: None }
 }
 
 /// `input` is the place of the finding's record. Its outputs must be topics too.
@@ -133,7 +128,9 @@ impl Selection<'_> {
             Fate::Skipped => {
                 format!("counts the offset of {id} as finished, although nobody acknowledged that record")
             }
-            Fate::Deleted => format!("had not finished {id} when it was removed from the log"),
+            Fate::Deleted | Fate::Compacted => {
+                format!("had not finished {id} when it was removed from the log")
+            }
             Fate::Accepted | Fate::Rejected | Fate::Unfinished | Fate::Aborted => return None,
         };
         Some(format!("the share group {} {what}", named(group)))

@@ -28,7 +28,7 @@ fn is_routine(api: ApiKey) -> bool {
 /// Returns for each instance its most frequent request, preferably one that keeps failing. If none does, also returns
 /// its last request that was not routine.
 pub(super) fn events(traffic: &Traffic, cluster: &ClusterHistory) -> Vec<Event> {
-    let Some(since) = traffic.followed.counted_since else { return Vec::new() };
+    let Some(since) = traffic.followed.counted.as_ref().map(|period| period.start) else { return Vec::new() };
     let mut events = Vec::new();
     let active =
         traffic.tallies.iter().filter(|tally| tally.count > 0).map(|tally| tally.instance).collect_set();

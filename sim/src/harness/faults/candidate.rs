@@ -28,6 +28,14 @@ pub(super) enum Use {
     Disturbs(Recovery),
     /// The fault outlasts the feed, so no other follows it.
     Last,
+    /// Like [`Use::Last`], and the clients can do nothing until it ends.
+    LastOutage,
+}
+
+impl Use {
+    pub fn is_last(self) -> bool {
+        matches!(self, Use::Last | Use::LastOutage)
+    }
 }
 
 /// What a client must do after a fault.

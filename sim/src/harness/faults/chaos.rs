@@ -57,11 +57,17 @@ pub(crate) enum Optional {
     AddPartitions,
     /// The errors after which a consumer or an idempotent producer cannot be used any more.
     FatalErrors,
+    PowerOffInstance,
 }
 
 impl Optional {
-    pub const ALL: [Optional; 4] =
-        [Optional::RejectRecord, Optional::OffsetOutOfRange, Optional::AddPartitions, Optional::FatalErrors];
+    pub const ALL: [Optional; 5] = [
+        Optional::RejectRecord,
+        Optional::OffsetOutOfRange,
+        Optional::AddPartitions,
+        Optional::FatalErrors,
+        Optional::PowerOffInstance,
+    ];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -69,6 +75,7 @@ impl Optional {
             Optional::OffsetOutOfRange => "offset_out_of_range",
             Optional::AddPartitions => "add_partitions",
             Optional::FatalErrors => "fatal_errors",
+            Optional::PowerOffInstance => "power_off_instance",
         }
     }
 
@@ -121,7 +128,9 @@ impl Chaos {
             let needs = match kind {
                 _ if !self.profile.reaches_application() => "`--chaos services`",
                 Optional::AddPartitions if self.profile != Profile::Services => "`--chaos services`",
-                Optional::AddPartitions | Optional::RejectRecord if !is_fed => "`--feed`",
+                Optional::AddPartitions | Optional::RejectRecord | Optional::PowerOffInstance if !is_fed => {
+                    "`--feed`"
+                }
                 _ => continue,
             };
             warnings.push(format!("warning: `--with {}` has no effect without {needs}", kind.name()));

@@ -108,6 +108,11 @@ const fn passing(apis: &'static [ApiKey], name: &'static str, needs: Needs) -> E
     Error { needs, severity: Severity::Passing, ..error(apis, name) }
 }
 
+/// The error does not last, because each failed acknowledgement brings a record closer to its delivery limit.
+const fn of_share_partition(apis: &'static [ApiKey], name: &'static str) -> Error {
+    Error { scope: Scope::One, ..passing(apis, name, Needs::Nothing) }
+}
+
 const fn reported(apis: &'static [ApiKey], name: &'static str, needs: Needs, weight: u32) -> Error {
     Error { needs, severity: Severity::Reported, weight, ..error(apis, name) }
 }
@@ -166,6 +171,8 @@ const OF_GROUP: &[ApiKey] = &[
     OffsetFetch,
 ];
 
+const OF_SHARE_SESSION: &[ApiKey] = &[ShareFetch, ShareAcknowledge];
+
 const OF_TRANSACTION: &[ApiKey] = &[AddPartitionsToTxn, AddOffsetsToTxn, EndTxn];
 
 const ERRORS: &[Error] = &[
@@ -191,8 +198,14 @@ const ERRORS: &[Error] = &[
     of_partition(&[ListOffsets], "OFFSET_NOT_AVAILABLE", Needs::LatestOffset),
     passing(&[Fetch], "FETCH_SESSION_ID_NOT_FOUND", Needs::FetchSession),
     passing(&[Fetch], "INVALID_FETCH_SESSION_EPOCH", Needs::FetchSession),
-    passing(&[ShareFetch, ShareAcknowledge], "SHARE_SESSION_NOT_FOUND", Needs::Nothing),
-    passing(&[ShareFetch, ShareAcknowledge], "INVALID_SHARE_SESSION_EPOCH", Needs::Nothing),
+    passing(OF_SHARE_SESSION, "SHARE_SESSION_NOT_FOUND", Needs::Nothing),
+    passing(OF_SHARE_SESSION, "INVALID_SHARE_SESSION_EPOCH", Needs::Nothing),
+    of_share_partition(OF_SHARE_SESSION, "NOT_LEADER_OR_FOLLOWER"),
+    of_share_partition(OF_SHARE_SESSION, "UNKNOWN_TOPIC_OR_PARTITION"),
+    of_share_partition(OF_SHARE_SESSION, "UNKNOWN_TOPIC_ID"),
+    of_share_partition(&[ShareFetch], "KAFKA_STORAGE_ERROR"),
+    of_share_partition(&[ShareAcknowledge], "INVALID_RECORD_STATE"),
+    of_share_partition(&[ShareAcknowledge], "COORDINATOR_NOT_AVAILABLE"),
     Error { scope: Scope::One, ..error(&[Metadata], "LEADER_NOT_AVAILABLE") },
     error(&[FindCoordinator], "COORDINATOR_NOT_AVAILABLE"),
     error(TO_COORDINATOR, "NOT_COORDINATOR"),

@@ -51,6 +51,8 @@ pub(crate) struct Generator {
     broker_ids: Vec<i32>,
     /// The service, if it is fed and has the faults of an application.
     fed: Option<ServicePlan>,
+    /// The topics that a fed service is meant to read.
+    pub(super) inputs: Vec<Topic>,
     clock: Clock,
     /// The instances that faults may hit.
     pub(super) instances: Vec<InstanceId>,
@@ -94,14 +96,17 @@ impl Generator {
         let service = ServicePlan::of(ready).filter(|service| !service.is_test());
         let system = service.as_ref().and_then(|service| service.system.clone()).unwrap_or_default();
         let listening = system.services.iter().filter(|service| service.listens && clock == Clock::Real);
+        let instances = service.iter().flat_map(|service| service.instances.clone()).collect();
+        let fed = service.filter(|service| service.is_fed() && chaos.profile.reaches_application());
         Ok(Some(Generator {
             chaos: chaos.clone(),
             draws: Draws::new(setup.seed),
             share: Share::of(setup.seed),
             machines,
             broker_ids: ready.names.brokers.iter().map(|broker| broker.id).collect(),
-            instances: service.iter().flat_map(|service| service.instances.clone()).collect(),
-            fed: service.filter(|service| service.is_fed() && chaos.profile.reaches_application()),
+            instances,
+            inputs: fed.as_ref().map_or(Vec::new(), ServicePlan::inputs),
+            fed,
             clock,
             single: listening.map(|service| service.name).collect(),
             killable: system
@@ -111,11 +116,6 @@ impl Generator {
                 .map(|server| server.name)
                 .collect(),
         }))
-    }
-
-    /// Returns the topics that a fed service is meant to read.
-    pub(super) fn inputs(&self) -> Vec<Topic> {
-        self.fed.as_ref().map_or(Vec::new(), ServicePlan::inputs)
     }
 
     fn draw(&self, number: u32) -> Draw {
@@ -157,7 +157,7 @@ impl Generator {
                 may_expire: circumstances.may_expire(),
                 now: circumstances.now,
             };
-            all.extend(processes::candidates(draw, circumstances));
+            all.extend(processes::candidates(draw, &self.chaos, circumstances));
             all.extend(errors::candidates(draw, &self.chaos, circumstances));
             all.extend(messages::candidates(draw, circumstances));
             all.extend(servers.candidates(draw));
@@ -166,7 +166,7 @@ impl Generator {
             all.extend(self.of_fed_service(service, draw, &name, circumstances));
         }
         all.extend(self.machines.candidates(draw, &name, circumstances.usage));
-        all.retain(|one| self.chaos.allows(&one.steps) && (one.usage != Use::Last || self.is_patient()));
+        all.retain(|one| self.chaos.allows(&one.steps) && (!one.usage.is_last() || self.is_patient()));
         if self.chaos.profile == Profile::Application {
             all.retain(|one| one.theme != Theme::Cluster);
         }
@@ -189,6 +189,8 @@ impl Generator {
             chaos: &self.chaos,
             circumstances,
             brokers: &self.broker_ids,
+            machines: &self.machines,
+            name,
             is_patient: self.is_patient(),
             draw,
         };
@@ -206,7 +208,7 @@ impl Generator {
                 |longest| outages::candidates(draw, longest, &self.machines.brokers, &self.instances);
             all.extend(outages(Micros(service.span.0 / 2)));
             all.extend(
-                outages(Micros(u64::MAX)).into_iter().map(|one| Candidate { usage: Use::Last, ..one }),
+                outages(Micros(u64::MAX)).into_iter().map(|one| Candidate { usage: Use::LastOutage, ..one }),
             );
         }
         all
@@ -223,7 +225,7 @@ impl Generator {
         } else if let Some(last) = self.last_episode(&all, turn) {
             return Some(last);
         }
-        all.retain(|one| one.usage != Use::Last);
+        all.retain(|one| !one.usage.is_last());
         if self.is_patient() && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
             all.retain(|one| duration(&one.steps) + ROOM_FOR_LAST <= turn.time_left);
         }
@@ -281,10 +283,8 @@ impl Generator {
             return None;
         }
         let ends_with_outage = self.share.ends_with_outage();
-        let is_wanted = |one: &&Candidate| {
-            let is_outage = one.cell.moment.is_none();
-            one.usage == Use::Last && one.theme == theme && is_outage == ends_with_outage
-        };
+        let usage = if ends_with_outage { Use::LastOutage } else { Use::Last };
+        let is_wanted = |one: &&Candidate| one.usage == usage && one.theme == theme;
         let pool: Vec<&Candidate> = all.iter().copied().filter(is_wanted).collect();
         if !ends_with_outage {
             // The seed that ends with an outage takes no share of these faults.

@@ -1,6 +1,5 @@
 //! Decides when each episode of random faults of one cluster begins, and notes which faults have taken effect.
 
-use super::candidate::Use;
 use super::circumstances::{Circumstances, Usage};
 use super::generator::{Generator, Turn};
 use super::steps::allowing_no_effect;
@@ -45,7 +44,6 @@ pub(crate) struct Injector<'a> {
     next: u32,
     /// The faults that have begun, each with its first step in the posted lists.
     injected: Vec<(Fault, StepPlace)>,
-    tried: BTreeSet<Cell>,
     possible: BTreeSet<Cell>,
     usage: Usage,
     /// `None` before the first pause, and during an episode.
@@ -69,7 +67,6 @@ impl<'a> Injector<'a> {
             first,
             next: first,
             injected: Vec::new(),
-            tried: BTreeSet::new(),
             possible: BTreeSet::new(),
             usage: Usage::default(),
             pause: None,
@@ -84,7 +81,7 @@ impl<'a> Injector<'a> {
     pub fn on_request(&mut self, mut request: Requested) {
         // A share consumer names its topics only by their ids.
         if request.api == ApiKey::ShareFetch {
-            request.fetched.extend(self.generator.inputs());
+            request.fetched.extend(&self.generator.inputs);
         }
         self.usage.add(request);
     }
@@ -97,6 +94,10 @@ impl<'a> Injector<'a> {
     /// Returns when the next episode begins, if that is known.
     pub fn due(&self) -> Time {
         self.pause.map_or(Time::NEVER, |pause| pause.ends)
+    }
+
+    fn tried(&self) -> BTreeSet<Cell> {
+        self.injected.iter().map(|(fault, _)| fault.cell).collect()
     }
 
     fn circumstances(&self, cluster: &dyn Cluster) -> Circumstances<'_> {
@@ -140,7 +141,7 @@ impl<'a> Injector<'a> {
         self.possible.extend(candidates.iter().map(|candidate| candidate.cell));
         let turn = Turn {
             number,
-            tried: &self.tried,
+            tried: &self.tried(),
             time_left: opportunity.until.since(now),
             spares_processes: opportunity.service != Service::Working,
         };
@@ -158,8 +159,7 @@ impl<'a> Injector<'a> {
             let place = StepPlace { list, index: all.len() };
             all.extend_from_slice(&fault.steps);
             self.injected.push((fault, place));
-            self.tried.insert(candidate.cell);
-            self.is_over |= candidate.usage == Use::Last;
+            self.is_over |= candidate.usage.is_last();
         }
         self.next = number.wrapping_add(1);
         self.pause = None;
@@ -169,7 +169,7 @@ impl<'a> Injector<'a> {
     /// Returns the faults that have begun, and what they have covered.
     pub fn finish(self, cluster: &dyn Cluster) -> (Vec<Fault>, Coverage) {
         let at_end = self.generator.candidates(self.next, &self.circumstances(cluster));
-        let mut coverage = Coverage { possible: &self.possible | &self.tried, ..Coverage::default() };
+        let mut coverage = Coverage { possible: &self.possible | &self.tried(), ..Coverage::default() };
         coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
         for (fault, place) in &self.injected {
             for (index, step) in (place.index..).zip(&fault.steps) {

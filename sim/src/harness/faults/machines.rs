@@ -18,7 +18,7 @@ use simulator::scenarios::step::{
     Between, Delay, DiskStep, Fault as DiskFault, Messages, PowerOff, RunUntil, Step, SurvivesWord,
 };
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::Span;
+use simulator::scenarios::words::{Role, Span};
 use simulator::search::explore::draw::Draw;
 use simulator::search::explore::profile::Profile as ClusterProfile;
 
@@ -220,6 +220,28 @@ impl Machines {
             Kind::PauseController => pause(&controller()),
             Kind::IsolateController => isolate(&controller()),
         }
+    }
+
+    /// Returns the steps that kill all brokers, and start them again after `span`.
+    pub fn kill_all(&self, span: Micros) -> Vec<Step> {
+        let mut steps: Vec<Step> = self.brokers.iter().map(|broker| Step::Kill(node(broker))).collect();
+        steps.push(steps::wait(span));
+        steps.extend(self.brokers.iter().flat_map(|broker| restart(broker, self.has_zookeeper)));
+        steps
+    }
+
+    /// Returns the messages with which a broker learns the cluster's metadata, if those can be held alone.
+    pub fn metadata_for(&self, broker: &str) -> Option<Messages> {
+        if self.has_zookeeper {
+            return Some(Messages {
+                from: None,
+                to: Some(node(broker)),
+                ..requests(ApiKey::UpdateMetadata, broker)
+            });
+        }
+        let from_quorum =
+            Messages { to: Some(Role::Controller), response: true, ..requests(ApiKey::Fetch, broker) };
+        (!self.controllers.is_empty()).then_some(from_quorum)
     }
 
     /// Returns the names of the brokers, the controllers and ZooKeeper.

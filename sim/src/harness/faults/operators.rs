@@ -5,6 +5,7 @@ use super::candidate::{Candidate, Recovery, Use};
 use super::chaos::{Chaos, Optional};
 use super::circumstances::{Circumstances, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::errors::ASKED_FOR;
+use super::machines::Machines;
 use super::steps::{node, seconds, wait};
 use super::theme::Theme;
 use crate::harness::cluster::Replication;
@@ -12,7 +13,7 @@ use crate::harness::history::coverage::{Cell, Length, Point, Target};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::messages::ApiKey;
-use simulator::scenarios::step::{AddPartitions, RollingRestart, Step};
+use simulator::scenarios::step::{AddPartitions, Messages, RollingRestart, Step};
 use simulator::scenarios::verbs::expectation::Guarantee;
 use simulator::scenarios::words::{Role, Span, Table};
 use simulator::search::explore::draw::Draw;
@@ -23,6 +24,9 @@ pub(super) struct Operators<'a> {
     pub circumstances: &'a Circumstances<'a>,
     /// The ids of all brokers.
     pub brokers: &'a [i32],
+    pub machines: &'a Machines,
+    /// A name for the steps of a fault.
+    pub name: &'a str,
     /// Whether the run may go on for minutes after its feed.
     pub is_patient: bool,
     pub draw: Draw,
@@ -86,6 +90,30 @@ impl Operators<'_> {
         steps.extend(self.move_leaders(vec![topic]));
         steps.push(wait(seconds(3)));
         Some((if is_asked_for { ASKED_FOR } else { 3 }, steps))
+    }
+
+    /// Returns the fault in which one broker gives old metadata to clients, while a topic gets a partition or new
+    /// leaders. A client that asks several brokers then sees the change come and go.
+    fn stale_metadata(&self) -> Option<Candidate> {
+        let broker = self.draw.of(16, &self.machines.brokers.iter().collect::<Vec<_>>());
+        let held = Messages { name: Some(self.name.to_owned()), ..self.machines.metadata_for(broker)? };
+        let change = match self.add_partition() {
+            Some((_, steps)) if self.chaos.allows(&steps) => steps,
+            _ => vec![self.move_inputs()?, wait(seconds(3))],
+        };
+        let mut steps = vec![Step::Hold(held)];
+        steps.extend(change);
+        steps.extend([Step::Release(self.name.to_owned()), wait(seconds(1))]);
+        let cell = Cell::at("hold", Point::AtBroker, Target::Api(ApiKey::Metadata));
+        Some(Candidate { cell, theme: Theme::Cluster, weight: 4, usage: Use::Alone, steps })
+    }
+
+    /// Returns the fault in which every broker refuses connections for a few seconds.
+    fn restart_of_all(&self) -> Candidate {
+        let steps = self.machines.kill_all(seconds(self.draw.between(2, 4, 9)));
+        let mut candidate = Candidate::at_any_time(Theme::Cluster, 4, steps);
+        candidate.cell.length = Length::BeyondRetries;
+        candidate
     }
 
     /// Returns the faults after which a broker stays away: the one to which the clients send the requests of an API.
@@ -174,6 +202,8 @@ impl Operators<'_> {
             }
             add(4, steps);
         }
+        all.extend(self.stale_metadata());
+        all.push(self.restart_of_all());
         if self.circumstances.can_lose_broker {
             all.extend(self.lost_brokers());
         }

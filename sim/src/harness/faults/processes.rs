@@ -1,6 +1,7 @@
 //! The random faults of an instance's process, of its membership in a group, and of its transaction.
 
 use super::candidate::{Candidate, Recovery, Use};
+use super::chaos::{Chaos, Optional};
 use super::circumstances::{Circumstances, recoveries_with};
 use super::steps::{CLIENTS, node, seconds, to_instance, wait};
 use super::theme::Theme;
@@ -51,6 +52,7 @@ impl Moment {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Kind {
     Kill,
+    PowerOff,
     Stop,
     /// A pause in which the instance's sessions and transactions time out, so that it continues as a zombie. Those on
     /// whose timeouts the service relies do not.
@@ -82,6 +84,11 @@ const WEIGHTS: &[(Kind, Moment, u32)] = &[
     (Kind::Kill, After(InitProducerId), 1),
     (Kind::Kill, After(ConsumerGroupHeartbeat), 2),
     (Kind::Kill, After(ShareGroupHeartbeat), 1),
+    (Kind::PowerOff, After(OffsetCommit), 12),
+    (Kind::PowerOff, After(ShareAcknowledge), 12),
+    (Kind::PowerOff, After(EndTxn), 12),
+    (Kind::PowerOff, After(Produce), 8),
+    (Kind::PowerOff, Now, 4),
     (Kind::Stop, After(Fetch), 5),
     (Kind::Stop, After(ShareFetch), 4),
     (Kind::Stop, Before(Produce), 4),
@@ -114,7 +121,7 @@ fn is_possible(kind: Kind, moment: Moment, circumstances: &Circumstances<'_>) ->
         return false;
     }
     match kind {
-        Kind::Kill | Kind::Stop | Kind::Pause => !circumstances.instances.is_empty(),
+        Kind::Kill | Kind::PowerOff | Kind::Stop | Kind::Pause => !circumstances.instances.is_empty(),
         // Without a group, a further copy would not take over partitions, but repeat all the work.
         Kind::Add => !circumstances.addable.is_empty() && circumstances.timeouts.has_member,
         Kind::Evict => circumstances.timeouts.has_member && circumstances.may_end_session(),
@@ -148,6 +155,7 @@ fn steps(kind: Kind, moment: Moment, draw: Draw, circumstances: &Circumstances<'
     };
     let fault = match kind {
         Kind::Kill => Step::KillInstance(instance()),
+        Kind::PowerOff => Step::PowerOffInstance(instance()),
         Kind::Stop => Step::StopInstance(instance()),
         Kind::Pause => {
             let span = seconds(draw.between(2, 5, 8));
@@ -163,16 +171,19 @@ fn steps(kind: Kind, moment: Moment, draw: Draw, circumstances: &Circumstances<'
     vec![fault, wait(seconds(2))]
 }
 
-pub(super) fn candidates(draw: Draw, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+pub(super) fn candidates(draw: Draw, chaos: &Chaos, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
     let mut all = Vec::new();
     for &(kind, moment, weight) in WEIGHTS {
-        if !is_possible(kind, moment, circumstances) {
+        let is_wanted = kind != Kind::PowerOff || chaos.with.contains(&Optional::PowerOffInstance);
+        if !is_wanted || !is_possible(kind, moment, circumstances) {
             continue;
         }
         let is_in_start = moment.api().is_some_and(|api| recoveries_with(api).contains(&Recovery::Start));
         let (theme, usage) = match kind {
             _ if is_in_start => (Theme::Starts, Use::Disturbs(Recovery::Start)),
-            Kind::Kill | Kind::Stop | Kind::Add => (Theme::Crashes, Use::Causes(Recovery::Start)),
+            Kind::Kill | Kind::PowerOff | Kind::Stop | Kind::Add => {
+                (Theme::Crashes, Use::Causes(Recovery::Start))
+            }
             Kind::Pause => (Theme::Crashes, Use::Alone),
             Kind::Evict | Kind::Fence | Kind::TimeOut => (Theme::Errors, Use::Alone),
         };

@@ -225,6 +225,7 @@ fn a_fault_that_a_correct_service_may_not_survive_needs_its_option() {
         Vec::from_iter(&cells(&generator(0, &[kind], &[]).candidates(0, &circumstances(&usage))) - &usual)
     };
     assert_eq!(added(Optional::AddPartitions), ["add_partitions"]);
+    assert!(added(Optional::PowerOffInstance).contains(&"power_off_instance after OffsetCommit".to_owned()));
     assert_eq!(added(Optional::RejectRecord), ["reject_record"]);
     assert_eq!(added(Optional::OffsetOutOfRange), ["respond OFFSET_OUT_OF_RANGE before Fetch"]);
     assert!(

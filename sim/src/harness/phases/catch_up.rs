@@ -171,7 +171,7 @@ impl CatchUp {
         let mut patience = patience(&service, &flows, cluster.has_unreported_records());
         // A service that polls may repeat its output in its next round, so the run outlasts the intervals seen so far.
         if let (Patience::Limited(least), true) = (patience, service.plan.is_system()) {
-            let delays = flows.all.iter().filter_map(|flow| Some(flow.longest_delay.as_ref()?.0));
+            let delays = flows.all.iter().filter_map(|flow| Some(flow.longest_delay.as_ref()?.span));
             let interval = delays.fold(self.longest_pause, Micros::max) + SETTLE;
             let catch_up = service.plan.catch_up.0;
             patience = Patience::Limited(

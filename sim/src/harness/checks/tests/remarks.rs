@@ -3,12 +3,12 @@
 use super::run::{ALL, AT_LEAST_ONCE, IN_ORDER, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
 use crate::harness::history::State;
-use crate::harness::history::conduct::Trouble;
+use crate::harness::history::conduct::{Trouble, Work};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::error::ErrorCode;
 use kafka::time::Micros;
 use simulator::simulation::incidents::What;
-use simulator::simulation::instances::Exit;
+use simulator::simulation::instances::{Exit, InstanceId};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
@@ -89,6 +89,22 @@ fn a_remark_fails_a_run_only_if_the_user_asks() {
         assert_eq!(failures(&with.fails_on(kind.name())), [Kind::Remarked(kind)]);
         assert_eq!(failures(&without.fails_on(kind.name())), [], "{kind:?}");
     }
+}
+
+#[test]
+fn a_member_with_only_short_lives_need_not_commit() {
+    let uncommitted = || {
+        changed(|run| {
+            let all = &mut run.observed().conduct.work;
+            let received = Some((second(1), second(50)));
+            let committing =
+                all.insert(INSTANCE, Work { is_member: true, received, ..Work::default() }).unwrap();
+            all.insert(InstanceId::of_command(2), committing);
+        })
+    };
+    let is_remarked = |run: Run| run.verdict().remarks.iter().any(|one| one.kind == RemarkKind::NoCommit);
+    assert!(is_remarked(uncommitted()));
+    assert!(!is_remarked(uncommitted().sees(45, What::Added)));
 }
 
 #[test]

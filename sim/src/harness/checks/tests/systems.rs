@@ -46,16 +46,7 @@ impl Run {
             let position = Position { lane: Lane::Whole(dataset), rank: log.entries.len() as i64 };
             for id in word.split('+').map(|id| Some(id.into())) {
                 let at = second(position.rank as u64);
-                log.entries.push(Entry {
-                    id,
-                    position,
-                    in_kafka: None,
-                    state,
-                    at,
-                    key: None,
-                    value: None,
-                    removed_early: None,
-                });
+                log.entries.push(Entry::outside_kafka(id, position, state, at));
             }
         }
         self
