@@ -1,28 +1,18 @@
-"""A real Kafka cluster on loopback: one KRaft controller and some brokers, which reach each other through proxies."""
+"""A real Kafka cluster on loopback: one KRaft controller and some brokers."""
 
 import os
-import signal
 import socket
 import subprocess
 import sys
 from pathlib import Path
 
 from codec import Codec
-from proxy import HOST, Proxy
 from session import Connection, Stuck, until
 
+HOST = "127.0.0.1"
 CONTROLLER = 100
 CLUSTER_ID = "cmVwcm9kdWNlLWEtZmxhdw"
 JAVA = ["java", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
-# These settings only shorten the run, and keep a periodic election from moving a leader.
-SHORTCUTS = {
-    "auto.leader.rebalance.enable": "false",
-    "broker.heartbeat.interval.ms": 500,
-    "group.initial.rebalance.delay.ms": 0,
-    "offsets.topic.num.partitions": 1,
-    "share.coordinator.state.topic.num.partitions": 1,
-    "transaction.state.log.num.partitions": 1,
-}
 LOGGING = {
     "rootLogger.level": "INFO",
     "rootLogger.appenderRef.out.ref": "out",
@@ -59,33 +49,29 @@ def free_ports(count: int) -> list[int]:
 
 
 class Brokers:
-    """The brokers have the ids from 0 on, as in the scenario of each flaw."""
+    """The brokers have the ids from 0 on."""
 
-    def __init__(self, release: str, folder: Path, count: int, settings: dict[str, object]) -> None:
+    def __init__(self, release: str, folder: Path, count: int) -> None:
         self.folder, self.jars, self.ids = folder, jars_of(release), range(count)
         self.codec = Codec(self.jars / f"kafka-clients-{release}.jar")
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
-        self.held: set[str] = set()
         quorum, *ports = free_ports(2 * count + 1)
         self.ports, inside = ports[:count], ports[count:]
-        common = SHORTCUTS | settings
-        common |= {
+        common: dict[str, object] = {
             "controller.listener.names": "QUORUM",
             "listener.security.protocol.map": "CLIENTS:PLAINTEXT,INSIDE:PLAINTEXT,QUORUM:PLAINTEXT",
         }
         self.write("logging", LOGGING)
         own = {"process.roles": "controller", "listeners": f"QUORUM://{HOST}:{quorum}"}
         self.configure(CONTROLLER, quorum, common | own)
-        to_controller = Proxy(quorum, self.held).port
         for broker in self.ids:
             clients = f"CLIENTS://{HOST}:{self.ports[broker]}"
             own = {
                 "process.roles": "broker",
                 "listeners": f"{clients},INSIDE://{HOST}:{inside[broker]}",
-                "advertised.listeners": f"{clients},INSIDE://{HOST}:{Proxy(inside[broker], self.held).port}",
                 "inter.broker.listener.name": "INSIDE",
             }
-            self.configure(broker, to_controller, common | own)
+            self.configure(broker, quorum, common | own)
 
     def configure(self, node: int, quorum: int, settings: dict[str, object]) -> None:
         voters = f"{CONTROLLER}@{HOST}:{quorum}"
@@ -104,7 +90,7 @@ class Brokers:
         nodes = [CONTROLLER, *self.ids]
         formats = [self.java(node, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c") for node in nodes]
         if any([one.wait() for one in formats]):
-            raise Stuck("the storage cannot be formatted; --keep keeps the logs")
+            raise Stuck("the storage cannot be formatted")
         self.start(*nodes)
 
     def start(self, *nodes: int) -> None:
@@ -113,7 +99,7 @@ class Brokers:
         until("the brokers to start", lambda: all(self.serves(node) for node in nodes if node != CONTROLLER))
 
     def connect(self, broker: int) -> Connection:
-        return Connection(self.codec, (HOST, self.ports[broker]), "reproduce", None)
+        return Connection(self.codec, (HOST, self.ports[broker]), "footprint", None)
 
     def serves(self, broker: int) -> bool:
         try:
@@ -123,28 +109,7 @@ class Brokers:
         with connection.socket:
             return any(one["NodeId"] == broker for one in connection.call("Metadata", 12, {})["Brokers"])
 
-    def stop(self, node: int, how: signal.Signals) -> None:
-        process = self.processes.pop(node)
-        process.send_signal(how)
-        process.wait()
-
-    def kill(self, broker: int) -> None:
-        self.stop(broker, signal.SIGKILL)
-
-    def shut_down(self, broker: int) -> None:
-        self.stop(broker, signal.SIGTERM)
-
     def kill_all(self) -> None:
-        for node in list(self.processes):
-            self.kill(node)
-
-    def hold_replication(self, follower: int) -> None:
-        """Holds the Fetch requests of a follower, until `release`. One that the leader already has is answered."""
-        self.held.add(f"broker-{follower}-fetcher")
-
-    def hold_metadata(self, broker: int) -> None:
-        """Holds a broker's fetches of the metadata log, until `release`. Its heartbeats continue."""
-        self.held.add(f"raft-client-{broker}")
-
-    def release(self) -> None:
-        self.held.clear()
+        for process in self.processes.values():
+            process.kill()
+            process.wait()

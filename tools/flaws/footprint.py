@@ -5,23 +5,28 @@ Run it with: PYTHONPATH=tools/differ python3 tools/flaws/footprint.py
 
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 from brokers import Brokers
-from clients import Client
-from session import until
+from session import Stuck, until
 
 RELEASE = "4.4.0"
 PARTITIONS = 2000
 
 
-def create(client: Client, topic: str, partitions: int) -> None:
+def create(brokers: Brokers, topic: str, partitions: int) -> None:
     """Creates a topic, and waits until the broker has all its logs."""
     request = {"Topics": [{"Name": topic, "NumPartitions": partitions, "ReplicationFactor": 1}], "TimeoutMs": 60_000}
-    client.check(client.call(None, "CreateTopics", 7, request)["Topics"][0])
-    logs = client.brokers.folder / "data-0"
+    connection = brokers.connect(0)
+    with connection.socket:
+        result = connection.call("CreateTopics", 7, request)["Topics"][0]
+    if result["ErrorCode"]:
+        raise Stuck(f"the topic was refused: {result}")
+    logs = brokers.folder / "data-0"
     until("the logs", lambda: len(list(logs.glob(f"{topic}-*/partition.metadata"))) == partitions)
-    client.produce(0, topic, ["x"])
+    # The broker becomes the leader of the last partition after it has created the log.
+    time.sleep(2)
 
 
 def usage(process: int) -> dict[str, int]:
@@ -36,13 +41,13 @@ def usage(process: int) -> dict[str, int]:
 
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="kafka-") as folder:
-        brokers = Brokers(RELEASE, Path(folder), 1, {})
+        brokers = Brokers(RELEASE, Path(folder), 1)
         try:
             brokers.start_all()
-            client, process = Client(brokers), brokers.processes[0].pid
-            create(client, "first", 10)
+            process = brokers.processes[0].pid
+            create(brokers, "first", 10)
             before = usage(process)
-            create(client, "many", PARTITIONS)
+            create(brokers, "many", PARTITIONS)
             for name, after in usage(process).items():
                 print(f"{(after - before[name]) / PARTITIONS:.2f} {name} for each replica")
         finally:

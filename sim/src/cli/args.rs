@@ -37,11 +37,6 @@ use std::time::Duration;
   trial course \"rolling restart\"             find the stories that answer a question
   trial run truncation/high-watermark        print a story, and check its verdicts
   trial view truncation/high-watermark       write the story as a web page
-  trial disk truncation/high-watermark       list the files of each broker
-  trial follow truncation/high-watermark m2  trace one record
-  trial eras truncation/high-watermark       show the result in each release
-  trial eras --list                          list what changed between releases
-  trial perf --num-records 100000            estimate the throughput
   trial new prod --era 3.7                   describe your cluster in prod.json
   trial report prod.json --upgrade-to 4.4    show what incidents and an upgrade cost
   trial explore --era 2.8.0                  search for bugs with random faults
@@ -104,6 +99,8 @@ pub enum Command {
     Shrink(Shrink),
     /// Explain a scenario's failure: the events that led to it, what would prevent it, and when it became likely.
     Why(Why),
+    /// Play scenarios on real Kafka in virtual time, and compare the results with those of Trial.
+    Confirm(super::confirm::Confirm),
     /// Replay recordings of real Kafka clusters in the simulator, and compare the results.
     Compare(Compare),
     /// Search for bugs with random clusters, settings, workloads and faults.

@@ -123,6 +123,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         ));
     } else if text && summary.failing > 0 {
         out.line(&format!("\nscenario files are in {directory}", directory = found.display()));
+        out.line("`trial shrink FILE` reduces one, and `trial confirm FILE` plays it on real Kafka");
     }
     if text && interrupted {
         out.line(&format!("\n{}", interrupt::message(summary.trials, trials.and(Some(count)))));

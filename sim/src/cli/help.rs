@@ -1,9 +1,8 @@
 //! `trial help`: shows help for a command, or the reference for scenario files.
 
 use super::Outcome;
-use super::args::Arguments;
 use super::out::Out;
-use clap::{Args, CommandFactory, Parser};
+use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::reference::{conditions, settings, verbs};
 
@@ -54,14 +53,14 @@ fn of_command(what: Option<&str>, more: Option<&str>) -> Result<Outcome, Problem
              `trial help conditions NAME` or `trial help settings NAME`",
         ));
     }
-    let command = Arguments::command();
+    let command = super::overview::parser();
     let known: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
     if let Some(what) = what.filter(|what| !known.contains(what)) {
         let problem = Problem::new(format!("there is no command `{what}`"));
         return Err(problem.near_or_list(what, known.into_iter().chain(["verbs", "conditions", "settings"])));
     }
-    let words = ["trial"].into_iter().chain(what).chain(["--help"]);
-    if let Err(help) = Arguments::try_parse_from(words) {
+    let words = [super::name::typed()].into_iter().chain(what).chain(["--help"]);
+    if let Err(help) = command.try_get_matches_from(words) {
         // If the help cannot be printed, an error message cannot be printed either.
         let _ = help.print();
     }

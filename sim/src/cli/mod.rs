@@ -14,6 +14,7 @@
 mod args;
 mod cluster_size;
 mod compare;
+mod confirm;
 mod course;
 mod disk;
 mod disks;
@@ -25,10 +26,12 @@ mod guided;
 mod help;
 mod interrupt;
 mod museum;
+mod name;
 mod new;
 mod one_run;
 mod options;
 mod out;
+mod overview;
 mod panics;
 mod perf;
 mod properties;
@@ -56,7 +59,7 @@ mod why;
 mod yaml;
 
 use args::{Arguments, Command};
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches};
 use out::Out;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::fit_into;
@@ -79,7 +82,10 @@ enum Outcome {
 /// Runs the command.
 pub fn main() -> ExitCode {
     panics::exit_on_panic();
-    let arguments = Arguments::try_parse().unwrap_or_else(|error| {
+    name::remember();
+    let parsed =
+        overview::parser().try_get_matches().and_then(|matches| Arguments::from_arg_matches(&matches));
+    let arguments = parsed.unwrap_or_else(|error| {
         test::on_invalid_arguments(&error);
         error.exit()
     });
@@ -101,6 +107,7 @@ pub fn main() -> ExitCode {
         Command::Test(test) => test::test(test, &mut out),
         Command::Eras(eras) => eras::eras(eras, &mut out),
         Command::Compare(compare) => compare::compare(compare, &mut out),
+        Command::Confirm(confirm) => confirm::confirm(confirm, &mut out),
         Command::Explore(explore) => explore::explore(explore, &mut out),
         Command::Sum(sum) => sum::sum(sum, &mut out),
         Command::Museum(arguments) => museum::museum(arguments, &mut out),
@@ -122,8 +129,8 @@ pub fn main() -> ExitCode {
         Command::New(new) => new::new(new, &mut out),
         Command::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Arguments::command(), "trial", &mut script);
-            out.text(&String::from_utf8_lossy(&script));
+            clap_complete::generate(*shell, &mut Arguments::command(), name::typed(), &mut script);
+            out.raw(&String::from_utf8_lossy(&script));
             Ok(Outcome::AsExpected)
         }
     };

@@ -2,6 +2,7 @@
 //! failure is.
 
 use super::args::When;
+use super::name::in_commands;
 use simulator::observers::trace::layout::harmless_page;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
@@ -67,7 +68,8 @@ impl Out {
 
     /// Writes text to standard output. All control sequences except Trial's own colours are escaped.
     pub fn text(&mut self, text: &str) {
-        let text = harmless_page(text, self.color());
+        let text = in_commands(text);
+        let text = harmless_page(&text, self.color());
         self.raw(&text);
     }
 
@@ -116,7 +118,8 @@ impl Out {
 
     /// Writes to standard error.
     pub fn error(&self, text: &str) {
-        let text = harmless_page(text, self.color_errors());
+        let text = in_commands(text);
+        let text = harmless_page(&text, self.color_errors());
         if self.capture(&text) {
             return;
         }

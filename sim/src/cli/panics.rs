@@ -43,7 +43,9 @@ fn report(InProgress { trial, mut scenario, is_exact }: InProgress, directory: O
     scenario.title = format!("A panic in the trial with seed {seed}");
     let directory = directory.cloned().map_or_else(|| Found::open(&std::env::temp_dir()), Ok);
     let advice = match directory.and_then(|directory| directory.save(&name, &scenario)) {
-        Ok(path) if is_exact => format!("`trial run {}` repeats it.", quoted(&path.to_string_lossy())),
+        Ok(path) if is_exact => {
+            format!("`{} run {}` repeats it.", super::name::typed(), quoted(&path.to_string_lossy()))
+        }
         Ok(path) => format!(
             "The run was a copy of {} with other timing, so that file may not repeat it.",
             quoted(&path.to_string_lossy())

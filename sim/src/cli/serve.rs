@@ -315,7 +315,7 @@ impl Serve {
 
     /// Returns the command line that starts the same cluster with the same random faults.
     fn line_that_repeats(&self, profile: Profile, setup: &Setup, security: &Security) -> String {
-        let mut words = vec!["trial serve".to_owned()];
+        let mut words = vec![format!("{} serve", super::name::typed())];
         words.extend(self.file.iter().map(|file| quoted(&file.to_string_lossy())));
         words.push(format!("--era {}", setup.era.release));
         words.extend(self.brokers.map(|brokers| format!("--brokers {brokers}")));

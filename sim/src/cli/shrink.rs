@@ -79,6 +79,7 @@ pub fn shrink_case(
         seconds = meter.elapsed().as_secs_f64(),
         percent = saved * 100 / (saved + run).max(1)
     ));
+    lines.push("`trial confirm FILE` plays the scenario on real Kafka".to_owned());
     let lines: Vec<String> = lines.iter().flat_map(|line| wrapped(line, PAGE)).collect();
     match place {
         Some(place) => {

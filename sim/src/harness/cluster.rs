@@ -168,6 +168,8 @@ pub(crate) struct ServerHealth {
 pub(crate) enum Order {
     Start,
     Signal(Signal),
+    /// Loses unsynced writes in the directory of an instance that was just killed.
+    LoseUnsynced,
 }
 
 /// What random faults are aimed by, of one request of a real client.

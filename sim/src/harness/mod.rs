@@ -4,9 +4,12 @@
 //! only that history, and [`search`] runs many seeds. [`serve`] has the one run of `trial serve`. The [`server`] has
 //! the loop of a run. It reaches the cluster through the trait in [`cluster`], which [`simulated`] implements. The
 //! parts of a [`system`] besides its services take their turns in that loop.
+//!
+//! [`confirm`] plays a scenario on real Kafka, for `trial confirm`.
 
 pub(crate) mod checks;
 mod cluster;
+pub(crate) mod confirm;
 pub(crate) mod explain;
 pub(crate) mod faults;
 pub(crate) mod history;

@@ -109,6 +109,16 @@ pub(crate) enum Signal {
     Resume,
 }
 
+/// Which of the writes that were not synced survive a power failure.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Survivors {
+    None,
+    /// The seed decides how many of its earliest writes each file keeps.
+    Earliest,
+    /// Each file loses only the second half of its last write.
+    AllButTail,
+}
+
 /// How a process has ended.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Exit {
@@ -218,6 +228,31 @@ pub(crate) trait Host {
 
     /// Sets whether a declared port accepts the connections of relayed containers. Only virtual time has those.
     fn set_relaying(&mut self, _port: u16, _accepts: bool) {}
+
+    /// Also relays the connections of a container to its own declared ports.
+    fn relay_own_connections(&mut self) {}
+
+    /// Sets whether a declared port answers the new connections of a container, which otherwise wait. It has an effect
+    /// only in virtual time.
+    fn set_reachable(&mut self, _from: Container, _port: u16, _is_reachable: bool) {}
+
+    /// Connects to a port on which a process listens. That is possible only in virtual time.
+    fn connect(&mut self, _: ProcessId, _port: u16) -> Option<ConnectionId> {
+        None
+    }
+
+    /// Makes a directory the disk of a container, on which a write is durable after a sync or the time `write_back`.
+    fn set_disk(&mut self, _: Container, _directory: &Path, _write_back: Duration) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Makes all writes to the disk of a container durable.
+    fn sync_disk(&mut self, _: Container) {}
+
+    /// Loses writes that are not durable on the disk of a container, whose processes must have ended.
+    fn lose_unsynced(&mut self, _: Container, _: Survivors) -> io::Result<()> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "a power failure needs virtual time"))
+    }
 
     /// Ends the stream to a relayed program, which can still send.
     fn end_output(&mut self, _: ConnectionId) {}

@@ -24,5 +24,5 @@ pub(crate) mod supervised;
 pub(crate) use date::Date;
 pub(crate) use interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
-    ProcessId, Signal, Stop, VirtualTime, Warn,
+    ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
 };

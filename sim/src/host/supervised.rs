@@ -4,7 +4,7 @@
 
 use super::interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
-    ProcessId, Signal, Stop, VirtualTime, Warn,
+    ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
 };
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -226,6 +226,37 @@ impl Host for SupervisedHost<'_> {
 
     fn set_relaying(&mut self, port: u16, accepts: bool) {
         self.supervisor.relay(port, accepts);
+    }
+
+    fn relay_own_connections(&mut self) {
+        self.supervisor.relay_own_connections();
+    }
+
+    fn set_reachable(&mut self, from: Container, port: u16, is_reachable: bool) {
+        self.supervisor.set_reachable(ContainerId(from.number), port, is_reachable);
+    }
+
+    fn connect(&mut self, process: ProcessId, port: u16) -> Option<ConnectionId> {
+        let (group, _) = self.running.iter().find(|(_, own)| **own == process)?;
+        self.supervisor.connect_to(*group, port).map(|connection| connection.0)
+    }
+
+    fn set_disk(&mut self, container: Container, directory: &Path, write_back: Duration) -> io::Result<()> {
+        let write_back = u64::try_from(write_back.as_micros()).unwrap_or(supervisor::Time::MAX);
+        self.supervisor.set_disk(ContainerId(container.number), directory, write_back)
+    }
+
+    fn sync_disk(&mut self, container: Container) {
+        self.supervisor.sync_disk(ContainerId(container.number));
+    }
+
+    fn lose_unsynced(&mut self, container: Container, survivors: Survivors) -> io::Result<()> {
+        let survivors = match survivors {
+            Survivors::None => supervisor::Survivors::None,
+            Survivors::Earliest => supervisor::Survivors::Earliest,
+            Survivors::AllButTail => supervisor::Survivors::AllButTail,
+        };
+        self.supervisor.lose_unsynced(ContainerId(container.number), survivors)
     }
 
     fn end_output(&mut self, connection: ConnectionId) {

@@ -168,12 +168,13 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
             && trial.join("src/gateway/control/openapi.json").is_file()
     );
     for package in [&core, &trial] {
-        for file in ["README.md", "LICENSE"] {
+        for file in ["README.md", "LICENSE", "NOTICE"] {
             assert!(package.join(file).is_file(), "{} has no {file}", package.display());
         }
     }
     assert!(
-        !core.join("scenarios").exists() && trial.join("scenarios/truncation/high-watermark.json").is_file()
+        !core.join("scenarios").exists()
+            && simulator.join("scenarios/truncation/high-watermark.json").is_file()
     );
     let patch = format!(
         "\n[patch.crates-io]\ntrial-kafka = {{ path = {core:?} }}\ntrial-simulator = {{ path = {simulator:?} }}\n\

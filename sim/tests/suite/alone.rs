@@ -109,10 +109,7 @@ fn shorter(mut words: Vec<String>) -> Vec<String> {
 fn every_example_of_every_help_runs_in_an_empty_folder() {
     let nowhere = tempfile::tempdir().expect("a directory");
     let front = said(nowhere.path(), &["--help"], &[0]);
-    let commands =
-        front.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    // A command's description may continue on the next line, with more indentation.
-    let commands = commands.filter_map(|line| line.strip_prefix("  ").filter(|line| !line.starts_with(' ')));
+    let commands = front.lines().take_while(|line| *line != "Options:").filter(|line| line.starts_with("  "));
     let commands: Vec<&str> = commands.filter_map(|line| line.split_whitespace().next()).collect();
     assert!(
         commands.len() > 12 && commands.contains(&"course") && commands.contains(&"help"),
@@ -211,4 +208,20 @@ fn the_course_answers_questions() {
         assert!(story["file"].as_str().is_some_and(|file| file.starts_with("scenarios/groups/")), "{line}");
     }
     course(&["kubernetes"], 2);
+}
+
+#[test]
+#[cfg(unix)]
+fn printed_commands_have_the_name_that_was_typed() {
+    use std::os::unix::process::CommandExt;
+    for (arguments, command) in [
+        (["run", "--help"], "  trial-kafka run truncation/high-watermark"),
+        (["course", "rolling restart"], "`trial-kafka run "),
+        (["help", "help"], "Usage: trial-kafka help"),
+    ] {
+        let mut trial = std::process::Command::new(env!("CARGO_BIN_EXE_trial"));
+        let output = trial.arg0("bin/trial-kafka").args(arguments).output().expect("trial starts");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains(command), "{text}");
+    }
 }

@@ -128,3 +128,16 @@ fn hold(nodes: &str, situations: &[Situation]) {
         }
     }
 }
+
+#[test]
+fn a_leader_that_has_removed_itself_does_not_become_active_after_a_restart() {
+    let cluster = serde_json::json!({ "controllers": 3, "features": { "kraft.version": 1 }, "brokers": 1 });
+    let steps = serde_json::json!([
+        { "hold": { "api": "EndQuorumEpoch" } }, { "remove_voter": "controller-102" }, { "run_for": "100ms" },
+        { "kill": "controller-102" }, { "restart": "controller-102" }, { "release": "all" }, { "run_for": "10s" }
+    ]);
+    let story = crate::request_checks::holds(&["4.4"], &cluster, &steps);
+    let (before, after) = story.split_once("is KILLED").unwrap();
+    assert!(before.contains("controller-102  RESIGNS as leader"), "{story}");
+    assert!(after.contains("is the active") && !after.contains("controller-102  is the active"), "{story}");
+}

@@ -120,8 +120,13 @@ fn faults_stop_before_the_recovery_phase() {
                 Step::Disk(disk) => matches!(disk.fault, Fault::Mended | Fault::Slow(1)),
                 Step::SlowLink(_) | Step::RunFor(_) | Step::Produce(_) | Step::Consume(_) => true,
                 Step::Process(_) | Step::PollAgain(_) | Step::Subscribe(_) | Step::Abort(_) => true,
+                Step::Init(_) | Step::Begin(_) | Step::Commit(_) => true,
                 step => ends(step),
             };
+            // The faults on these topics are meant to last.
+            if ["nearby", "idle"].iter().any(|topic| drawn.scenario.cluster.topics.get(topic).is_some()) {
+                continue;
+            }
             assert!(end.iter().all(calms), "{profile} {seed}: {end:?}");
             let is_held = |step: &Step| matches!(step, Step::Hold(_) | Step::Delay(_) | Step::Drop(_));
             if has_step(faults, &is_held) {

@@ -578,3 +578,90 @@ fn a_broker_that_is_elected_during_a_verification_appends_no_unverified_records(
         { "commit": "producer-1" }, { "run_for": "70s" }] }"#;
     assert_eq!(violations(text), [""; 0]);
 }
+
+#[test]
+fn a_transform_skips_nothing_in_a_batch_that_compaction_has_shortened() {
+    let scenario = r#"{ "title": "t",
+      "cluster": { "brokers": 3,
+        "settings": { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "log.cleaner.backoff.ms": 1000 },
+        "topics": { "orders": { "cleanup.policy": "compact", "segment.ms": 1000 }, "bills": {} },
+        "clients": { "producer-1": {}, "producer-2": { "transactional.id": "t" },
+          "consumer-1": { "group.id": "g", "enable.auto.commit": false, "auto.offset.reset": "earliest" } } },
+      "steps": [
+        { "produce": { "to": "orders-0", "key": "a", "values": ["m1", "m2"] } }, { "run_for": "2s" },
+        { "produce": { "to": "orders-0", "key": "b", "value": "m3" } }, { "run_for": "3s" },
+        { "transform": { "by": { "consumer-1": "producer-2" }, "from": "orders", "to": "bills" } }, { "run_for": "6s" },
+        { "kill": "consumer-1" }, { "kill": "coordinator of g" }, { "run_for": "1s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(scenario), Vec::<String>::new());
+}
+
+#[test]
+fn a_share_consumer_may_stop_if_its_group_is_lost_as_the_settings_allow() {
+    let scenario = r#"{ "title": "The only replica of a share group's coordinator loses power",
+      "cluster": { "controllers": 1, "brokers": 2, "clients": { "consumer-1": { "group.id": "w" } },
+        "topics": { "jobs": { "assignment": [[0]] }, "__consumer_offsets": { "assignment": [[1]] } } },
+      "also_check": ["members-join"],
+      "steps": [
+        { "share_subscribe": { "by": "consumer-1", "to": "jobs" } }, { "run_for": "2s" },
+        { "power_off": "broker-1" }, { "run_for": "12s" }, { "restart": "broker-1" }, { "run_for": "60s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(scenario), [""; 0]);
+}
+
+#[test]
+fn a_transform_need_not_advance_while_its_output_has_no_leader() {
+    let scenario = r#"{ "title": "The output partition of a transform has no leader",
+      "cluster": { "controllers": 1, "brokers": 2,
+        "topics": { "orders": { "assignment": [[0]] }, "bills": { "assignment": [[1]] },
+          "__consumer_offsets": { "assignment": [[0]] }, "__transaction_state": { "assignment": [[0]] } },
+        "clients": { "producer-1": {}, "producer-2": { "transactional.id": "t" },
+          "consumer-1": { "group.id": "g", "enable.auto.commit": false, "auto.offset.reset": "earliest" } } },
+      "also_check": ["consumers-arrive", "consumer-progress"],
+      "steps": [
+        { "transform": { "by": { "consumer-1": "producer-2" }, "from": "orders", "to": "bills" } }, { "run_for": "6s" },
+        { "kill": "broker-1" }, { "produce": { "to": "orders-0", "value": "m1" } }, { "run_for": "2s" },
+        { "produce": { "to": "orders-0", "value": "m2" } }, { "run_for": "45s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(scenario), [""; 0]);
+}
+
+#[test]
+fn an_application_that_subscribes_again_finishes_the_records_that_close_has_committed() {
+    let scenario = r#"{ "title": "A consumer is closed during its work, and subscribes again",
+      "cluster": { "controllers": 1, "brokers": 3, "topics": { "t": {} },
+        "clients": { "producer-1": {}, "consumer-1": { "group.id": "g", "subscribe": "t", "processing": "1s" } } },
+      "steps": [
+        { "run_for": "10s" }, { "produce": { "to": "t-0", "values": ["m1", "m2", "m3"] } }, { "run_for": "500ms" },
+        { "close": "consumer-1" }, { "run_for": "100ms" }, { "subscribe": { "by": "consumer-1", "to": "t" } },
+        { "run_for": "10s" }, { "kill": "consumer-1" }, { "run_for": "1s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(scenario), [""; 0]);
+}
+
+#[test]
+fn an_empty_isr_is_excused_only_while_its_eligible_replicas_are_down() {
+    let scenario = |fault: &str| {
+        format!(
+            r#"{{ "title": "An empty ISR", "cluster": {{ "brokers": 3, "controllers": 1,
+            "topics": {{ "t": {{ "assignment": [[0, 1]], "min.insync.replicas": 2 }} }} }},
+            "in_force": ["leader-arrives"],
+            "steps": [{fault}, {{ "run_for": "30s" }},
+                {{ "expect": {{ "elr": {{ "of": "t-0", "is": ["broker-0", "broker-1"] }} }} }}],
+            "verdicts": {{ "4.4": "holds" }} }}"#
+        )
+    };
+    assert_eq!(violations(&scenario(r#"{ "kill": ["broker-0", "broker-1"] }"#)), [""; 0]);
+    let stay_fenced = r#"{ "drop": { "api": "BrokerHeartbeat" } }"#;
+    assert_eq!(violations(&scenario(stay_fenced)), ["leader-arrives"]);
+}
+
+#[test]
+fn a_record_that_was_sent_before_init_expires_without_harm() {
+    let text = r#"{ "title": "No init", "cluster": { "brokers": 3, "topics": { "t": {} },
+        "clients": { "producer-1": { "transactional.id": "a" } } },
+        "steps": [{ "produce": { "to": "t-0", "value": "m1", "by": "producer-1" }, "allow_no_effect": true },
+            { "run_for": "130s" }, { "expect": { "failed": "m1" } }],
+        "verdicts": { "3.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}

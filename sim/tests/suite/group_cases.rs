@@ -30,7 +30,7 @@ pub fn compare_changed(case: &str, from: &str, to: &str) -> (Option<i32>, String
 #[test]
 fn every_recorded_case_is_equal() {
     let (code, said) = compare(&crate::json_files::below(&vector("groups")));
-    assert!(code == Some(0) && said.contains("50 recordings, 50 equal"), "{said}");
+    assert!(code == Some(0) && said.contains("52 recordings, 52 equal"), "{said}");
 }
 
 #[test]

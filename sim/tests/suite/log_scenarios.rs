@@ -72,3 +72,23 @@ fn the_audit_explains_what_compaction_has_removed() {
         assert!(printed.contains(wanted), "{printed}");
     }
 }
+
+#[test]
+fn compaction_causes_no_false_alarm() {
+    assert_as_written("compacted-with-all-clients", "0..2");
+    assert_as_written("compacted-recreated-topic", "0..2");
+}
+
+#[test]
+fn the_gaps_of_a_compacted_log_do_not_count_as_records() {
+    for (name, summary) in [
+        ("compacted-archived", "g: 1 ARCHIVED at the delivery limit"),
+        ("compacted-unfinished", " 2 unfinished"),
+        ("compacted-then-expired", "0 records processed, 2 skipped"),
+        ("compacted-seek-over-gap", "2 records processed, 0 skipped"),
+        ("compacted-read-twice", "6 of 11 read"),
+    ] {
+        let printed = run(name, &[]);
+        assert!(printed.contains(summary), "{printed}");
+    }
+}

@@ -17,6 +17,7 @@ mod clients;
 mod cluster_fields;
 mod cluster_setup;
 mod config;
+mod confirm;
 mod controllers;
 mod deleted_topics;
 mod determinism;
@@ -29,6 +30,7 @@ mod errors;
 mod explore;
 mod false_alarms;
 mod file_formats;
+mod final_state;
 mod folder;
 mod group_cases;
 mod group_records;
@@ -66,6 +68,7 @@ mod noise;
 mod operations;
 #[cfg(unix)]
 mod output;
+mod packages;
 #[path = "../pages/mod.rs"]
 mod pages;
 mod partitioner;
@@ -74,6 +77,7 @@ mod perf;
 mod plain_words;
 mod plan_sweep;
 mod planted;
+mod planted_causes;
 #[path = "../probe/mod.rs"]
 mod probe;
 mod random;

@@ -174,7 +174,11 @@ fn nodes_whose_files_differ_keep_their_own_settings() {
     let cluster = cluster(&folder);
     let second = json!({ "broker.rack": "w", "num.replica.fetchers": 2 });
     assert_eq!(cluster["brokers"], json!({ "broker-0": { "broker.rack": "e" }, "broker-1": second }));
-    assert_eq!(cluster["settings"], json!({ "num.io.threads": 4, "offsets.topic.replication.factor": 3 }));
+    assert_eq!(
+        cluster["settings"],
+        json!({ "num.io.threads": 4, "offsets.topic.replication.factor": 3,
+            "transaction.state.log.replication.factor": 3, "share.coordinator.state.topic.replication.factor": 3 })
+    );
     assert_eq!(
         cluster["controller_settings"],
         json!([{}, { "of": "controller-103", "delete.topic.enable": false }])

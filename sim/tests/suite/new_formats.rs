@@ -97,6 +97,7 @@ fn bitnamis_image_has_its_own_names_and_defaults() {
     ran.says(0, &["for them: KAFKA_MIN_INSYNC_REPLICAS", "without CFG_: KAFKA_CFG_NUM_PARTITIONS"]);
     let wanted = json!({
         "num.partitions": 4, "offsets.topic.replication.factor": 1,
+        "share.coordinator.state.topic.min.isr": 1, "share.coordinator.state.topic.replication.factor": 1,
         "transaction.state.log.min.isr": 2, "transaction.state.log.replication.factor": 3
     });
     assert_eq!(cluster(&folder)["settings"], wanted);
@@ -114,7 +115,7 @@ fn a_compose_file_gives_its_kafka_services_and_their_release() {
     let cluster = cluster(&folder);
     assert_eq!(
         cluster["settings"],
-        json!({ "min.insync.replicas": 2, "offsets.topic.replication.factor": 3 })
+        json!({ "min.insync.replicas": 2, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3 })
     );
     let lag = |millis: u32| json!({ "replica.lag.time.max.ms": millis });
     assert_eq!(cluster["brokers"], json!({ "broker-0": lag(10_000), "broker-1": lag(20_000) }));
@@ -214,6 +215,43 @@ fn a_single_node_keeps_the_default_replication_factor_with_which_no_group_can_wo
     let (folder, ran) = new(&[("s1", compose)], "--consumers 1");
     ran.says(0, &["__consumer_offsets", "acks=all", "--consumer-properties"]);
     assert_eq!(cluster(&folder)["settings"]["offsets.topic.replication.factor"], 3);
+}
+
+#[test]
+fn the_other_internal_topics_keep_their_defaults_too() {
+    let compose = "services:\n  kafka:\n    image: apache/kafka:4.2.0\n    environment:\n      KAFKA_NODE_ID: 1\n      \
+        KAFKA_PROCESS_ROLES: broker,controller\n      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093";
+    // Without any setting, the image uses its own `server.properties`.
+    for (compose, factor) in [(compose, "3"), ("services:\n  kafka:\n    image: apache/kafka:4.2.0", "1")] {
+        let (folder, ran) = new(&[("s1", compose)], "");
+        ran.says(0, &[]);
+        for setting in
+            ["transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor"]
+        {
+            assert_eq!(
+                cluster(&folder)["settings"][setting].to_string().trim_matches('"'),
+                factor,
+                "{setting}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_override_file_is_merged_as_compose_does() {
+    let compose = "services:\n  kafka:\n    image: apache/kafka:3.9.0\n    environment:\n      KAFKA_NODE_ID: 1\n      \
+        KAFKA_PROCESS_ROLES: broker,controller\n      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093\n      \
+        KAFKA_NUM_PARTITIONS: 2\n      KAFKA_LOG_RETENTION_HOURS: 48\n      KAFKA_MESSAGE_MAX_BYTES: 5000";
+    let other = "services:\n  kafka:\n    environment:\n      KAFKA_LOG_RETENTION_HOURS: 777\n      \
+        KAFKA_MESSAGE_MAX_BYTES: !reset null";
+    for options in ["compose.yaml", "compose.yaml --server-properties compose.override.yml"] {
+        let files = [("compose.yaml", compose), ("compose.override.yml", other)];
+        let (folder, ran) = new(&files, &format!("--server-properties {options}"));
+        ran.says(0, &["compose.override.yml is merged"]);
+        let settings = cluster(&folder)["settings"].to_string().replace('"', "");
+        assert!(settings.contains("hours:777") && settings.contains("num.partitions:2"), "{settings}");
+        assert!(!settings.contains("message.max.bytes"), "{settings}");
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! - Together they must use every kind of step and every client option.
 //! - Each must have the same run hash under `trial replay` as when it is run from a saved file.
 
-use crate::size;
+use crate::{hints, size};
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 use serde_json::Value;
@@ -23,7 +23,7 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 45] = [
+const NOT_DRAWN: [(&str, &str); 42] = [
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),
@@ -35,7 +35,6 @@ const NOT_DRAWN: [(&str, &str); 45] = [
     ("verb commit_prepared", "it follows `prepare_transaction`"),
     ("verb restart_with", "a failure is attributed to the rules of one release and one set of settings"),
     ("verb add_broker", "a plan draws its faults for a fixed set of brokers"),
-    ("verb unregister_broker", "a plan restarts every broker before it checks liveness"),
     ("verb drop_idle", "it has no end, and a plan ends every fault before it checks liveness"),
     ("verb application", "it describes an application, which `--cluster` takes from the user's file"),
     ("verb stop_workload", "the workloads of a plan have a fixed length"),
@@ -49,11 +48,9 @@ const NOT_DRAWN: [(&str, &str); 45] = [
         "verb respond",
         "it can give an error that contradicts the broker's state, which would violate properties",
     ),
-    ("verb evict", "plans reach the same state by holding heartbeats"),
-    ("verb fence_producer", "plans reach the same state with a second producer"),
-    ("verb time_out_transaction", "plans reach the same state with a short `transaction.timeout.ms`"),
     ("verb service", NEEDS_A_PROGRAM),
     ("verb kill_instance", NEEDS_A_PROGRAM),
+    ("verb power_off_instance", NEEDS_A_PROGRAM),
     ("verb stop_instance", NEEDS_A_PROGRAM),
     ("verb pause_instance", NEEDS_A_PROGRAM),
     ("verb add_instance", NEEDS_A_PROGRAM),
@@ -137,6 +134,17 @@ fn plans_use_every_verb_and_every_client_option() {
         unused, excused,
         "generate it in simulator/src/search/explore/extras/, or give the reason in NOT_DRAWN"
     );
+}
+
+#[test]
+fn a_hanging_group_leader_blocks_its_group_only_without_the_sync_timeout() {
+    let is_blocked = |era, seed| {
+        let question = Question::read(era, &[], "groups", &[]).unwrap();
+        let has_hanging_leader = question.plan(seed).0.scenario.cluster.topics.get("idle").is_some();
+        has_hanging_leader && question.trial(seed).fails_by.contains(&"group-converges")
+    };
+    let seed = hints::find_one("a hanging group leader", 1..200, |seed| is_blocked("2.8.0", *seed));
+    assert!(!is_blocked("2.8.1", seed.expect("a plan reaches KAFKA-12890")));
 }
 
 /// Regenerates the random scenario that the arguments of `trial replay` identify, and runs it as `trial explore` does.

@@ -99,6 +99,7 @@ fn planted_quorum_bugs_are_found() {
 fn each_planted_group_bug_violates_its_property() {
     for (mistake, property) in [
         ("partition-shared", "single-owner"),
+        ("any-epoch-commits", "member-fencing"),
         ("any-epoch-commits", "committed-offset-owner"),
         ("partition-left-out", "complete-target"),
         ("group-epoch-falls", "group-epoch-monotone"),

@@ -29,9 +29,8 @@ This page has the text of `trial --help`, and of `trial COMMAND --help` for each
 #[test]
 fn the_page_of_commands_has_their_help() {
     let help = output(&["--help"]);
-    let (_, list) = help.split_once("\nCommands:\n").expect("the help text lists commands");
-    // A long description continues on lines that are indented further than the names.
-    let lines = list.lines().take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
+    let (list, _) = help.split_once("\nOptions:\n").expect("the options follow the commands");
+    let lines = list.lines().filter(|line| line.starts_with("  "));
     let names = Vec::from_iter(lines.filter_map(|line| line.split_whitespace().next()));
     assert!(names.len() > 10, "too few commands were found: {names:?}");
     let mut body = format!("\n## trial\n\n```text\n{help}```\n");

@@ -25,7 +25,7 @@ fn a_report_shows_a_loss_its_remedy_and_its_replay() {
             .expect("JSON");
     let rows = |of: &Value| of["incidents"].as_array().expect("a list").clone();
     let lost = |row: &Value| row["worst"]["records_lost"].as_u64().expect("the incident was run");
-    assert_eq!((rows(&report).len(), lost(&rows(&report)[0])), (8, 0));
+    assert_eq!((rows(&report).len(), lost(&rows(&report)[0])), (9, 0));
     assert!(rows(&report).iter().all(|row| row["worst"]["incomplete"].is_null()), "{report}");
     let worst = rows(&report).into_iter().max_by_key(lost).expect("a row");
     assert!(lost(&worst) > 0, "{report}");
@@ -197,4 +197,18 @@ fn the_waits_of_a_rolling_restart_enclose_the_measured_ones() {
         let real = run["send_to_ack_ms"]["max"].as_u64().expect("a wait");
         assert!(early > 450 && (early..late).contains(&real) && late < 1100, "{early}, {real}, {late}");
     }
+}
+
+#[test]
+fn a_crash_of_a_consumer_shows_its_wait_and_the_risk_of_an_early_commit() {
+    let cluster = r#""brokers": 1, "topics": { "orders": { "partitions": 2 } }, "settings": { "offsets.topic.num.partitions": 1 },
+        "consumers": { "group.id": "g", "subscribe": "orders", "enable.auto.commit": false, "commits": "before-work",
+            "processing": "600ms" },
+        "clients": { "producer-1": {}, "consumer-1": {}, "consumer-2": {} }"#;
+    let folder = folder_with("3.9", cluster, r#"{ "records": { "keys": { "count": 100 } } },"#);
+    let text = first_screen(&folder);
+    assert!(text.contains("skips records if it crashes (consumer-1; consumer-2)"), "{text}");
+    assert!(text.find("Setting that helps most") < text.find("About the file"), "{text}");
+    let replay = folder.trial("report c.json --replay consumer-crash");
+    replay.says(0, &["It hits consumer-1: a member of group g", "acknowledgement to processing: at least 4"]);
 }

@@ -18,7 +18,7 @@ use trial::trace::Zoom;
 
 /// Runs the scenario steps in each Kafka release, and asserts that all steps are reached and no correctness property is
 /// violated. Returns the printed timeline of the last run.
-fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
+pub fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
     let verdicts: serde_json::Map<_, _> =
         releases.iter().map(|it| ((*it).to_owned(), json!("holds"))).collect();
     let file = json!({ "title": "a case", "cluster": cluster, "steps": steps, "verdicts": verdicts });
@@ -293,4 +293,23 @@ fn the_quorum_accepts_a_tiered_topic_only_if_the_brokers_have_tiered_storage() {
     // A topic that the cluster starts with implies the setting of the brokers.
     let implied = json!({ "brokers": 1, "topics": { "old": { "remote.storage.enable": true } } });
     holds(&["4.3"], &implied, &json!([{ "create_topic": tiered }]));
+}
+
+#[test]
+fn a_leader_redirects_a_consumer_before_it_checks_the_offset() {
+    let deletes_soon = json!({ "log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 1000, "broker.rack": "west" });
+    let cluster = json!({
+        "controllers": 1,
+        "brokers": { "broker-0": { "broker.rack": "east" }, "broker-1": deletes_soon },
+        "settings": { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
+        "topics": { "orders": { "assignment": [[1, 0]], "retention.ms": 5000 } },
+        "clients": { "consumer-1": { "client.rack": "east" } }
+    });
+    let steps = json!([
+        { "produce": { "to": "orders-0", "value": "m1" } }, { "run_for": "2s" },
+        { "cut": { "from": "broker-0", "to": "broker-1" } }, { "run_for": "8s" },
+        { "consume": { "from": "orders-0", "start": 0, "by": "consumer-1" } },
+        { "run_until": { "read": "m1", "within": "2s" } }
+    ]);
+    assert!(holds(&["4.4"], &cluster, &steps).contains("retention DELETES offset 0"));
 }

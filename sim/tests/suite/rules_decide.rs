@@ -76,6 +76,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("late-fetch", &["discarded"], PREVENTS_A_FLAW),
     ("first-start", &["at-once"], IN_WHAT_IF),
     ("aborted-window", &["at-once"], IN_WHAT_IF),
+    ("removed-gap", &["skipped"], IN_WHAT_IF),
     ("share-leader-epoch", &["current"], IN_WHAT_IF),
     ("repeated-initialization", &["ignored"], IN_WHAT_IF),
     ("failed-batch", &["last-error", "abortable"], TOLD_ALONE),

@@ -2,6 +2,7 @@
 
 use crate::group_cases::{compare, compare_changed};
 use crate::log_support::vector;
+use crate::request_checks::holds;
 use serde_json::{Value, json};
 use trial::scenario::parse::parse;
 use trial::scenario::source::Source;
@@ -79,10 +80,97 @@ fn what_a_share_consumer_cannot_do_is_reported() {
         ),
         ("4.4", &none, vec![share(json!({})), json!({ "expect": { "caught_up": "g" } })], "is a share group"),
         ("4.4", &explicit, vec![share(json!({ "rejects": "m1", "releases": "m1" }))], "both in"),
+        ("4.4", &json!({ "processing": "2s" }), vec![share(json!({}))], "cannot have `processing`"),
+        (
+            "4.4",
+            &none,
+            vec![json!({ "kill": "leader of __consumer_offsets-0" })],
+            "`cluster.topics` declares it",
+        ),
+        ("4.4", &none, vec![json!({ "kill": "coordinator of h" })], "no consumer belongs to group `h`"),
+        ("4.4", &none, vec![json!({ "kill": "transaction coordinator of g" })], "no producer has"),
         ("4.4", &explicit, vec![subscribe], "share.acknowledgement.mode has no effect"),
     ] {
         let said = said_about(release, settings, &steps);
         assert!(said.contains(message), "{message}: {said}");
     }
     assert!(!said_about("4.4", &explicit, &[share(json!({}))]).contains("no effect"));
+}
+
+/// Runs steps after `consumer-1` has subscribed to `jobs` with these further keys. Broker 2 coordinates the group.
+fn with_worker(topics: &Value, mut subscription: Value, steps: &Value) {
+    (subscription["by"], subscription["to"]) = ("consumer-1".into(), "jobs".into());
+    let mut cluster = json!({
+        "brokers": 3,
+        "controllers": 1,
+        "topics": topics,
+        "clients": { "consumer-1": { "group.id": "w", "max.poll.interval.ms": 10000 } }
+    });
+    cluster["topics"]["__consumer_offsets"] = json!({ "assignment": [[2]] });
+    let start = [
+        json!({ "set_group": { "group": "w", "settings": { "share.auto.offset.reset": "earliest" } } }),
+        json!({ "share_subscribe": subscription }),
+        json!({ "run_for": "20s" }),
+    ];
+    holds(&["4.4"], &cluster, &start.iter().chain(steps.as_array().unwrap()).cloned().collect());
+}
+
+#[test]
+fn an_open_acknowledgement_stops_the_fetches_from_all_brokers() {
+    let topics = json!({ "jobs": { "assignment": [[0], [1], [2]] }, "__share_group_state": { "assignment": [[1, 2]] } });
+    let is_delivered = json!({ "share": { "group": "w", "of": "jobs-2", "deliveries": 1 } });
+    let steps = json!([
+        { "hold": { "api": "ShareAcknowledge" } },
+        { "produce": { "to": "jobs-0", "value": "m1" } }, { "produce": { "to": "jobs-1", "value": "m2" } },
+        { "run_for": "5s" }, { "produce": { "to": "jobs-2", "value": "m3" } }, { "run_for": "10s" },
+        { "expect": { "not": is_delivered } }, { "release": "all" }, { "run_until": is_delivered }
+    ]);
+    with_worker(&topics, json!({ "processing": "1s" }), &steps);
+}
+
+#[test]
+fn a_late_poll_without_a_coordinator_keeps_the_assignment() {
+    let topics =
+        json!({ "jobs": { "assignment": [[0]] }, "__share_group_state": { "assignment": [[0, 1]] } });
+    let steps = json!([
+        { "kill": "coordinator of w" }, { "run_for": "20s" },
+        { "produce": { "to": "jobs-0", "value": "m1" } }, { "run_for": "20s" },
+        { "produce": { "to": "jobs-0", "value": "m2" } },
+        { "run_until": { "share": { "group": "w", "of": "jobs-0", "records": { "accepted": 2 } }, "within": "10s" } }
+    ]);
+    with_worker(&topics, json!({ "slow": { "m1": "15s" } }), &steps);
+}
+
+#[test]
+fn a_failed_load_does_not_reach_a_later_fetch() {
+    let topics = json!({
+        "jobs": { "assignment": [[0, 2]] },
+        "__share_group_state": { "assignment": [[2, 1]], "min.insync.replicas": 2 }
+    });
+    let steps = json!([
+        { "kill": "broker-1" }, { "run_for": "12s" },
+        { "reassign": { "jobs-0": [2, 0] } }, { "elect_preferred": "jobs-0" }, { "run_for": "75s" },
+        { "restart": "broker-1" }, { "produce": { "to": "jobs-0", "value": "m1" } },
+        { "run_until": { "share": { "group": "w", "of": "jobs-0", "records": { "accepted": 1 } }, "within": "2m" } }
+    ]);
+    with_worker(&topics, json!({}), &steps);
+}
+
+#[test]
+fn a_record_that_compaction_has_removed_is_no_damage() {
+    let cluster = json!({
+        "brokers": 3,
+        "settings": { "log.cleaner.backoff.ms": 1000 },
+        "topics": { "jobs": { "cleanup.policy": "compact", "segment.ms": 1000 } },
+        "clients": { "consumer-1": { "group.id": "w" } }
+    });
+    let steps = json!([
+        { "set_group": { "group": "w", "settings": { "share.auto.offset.reset": "earliest" } } },
+        { "produce": { "to": "jobs-0", "key": "a", "value": "m1" } }, { "run_for": "100ms" },
+        { "produce": { "to": "jobs-0", "key": "a", "values": ["m2", "m3"] } }, { "run_for": "2s" },
+        { "produce": { "to": "jobs-0", "key": "b", "value": "m4" } }, { "run_for": "3s" },
+        { "share_subscribe": { "by": "consumer-1", "to": "jobs" } }, { "run_for": "15s" }
+    ]);
+    let story = holds(&["4.4"], &cluster, &steps);
+    assert!(story.contains("2 removed by compaction, 2 accepted") && !story.contains("MISSES"), "{story}");
 }

@@ -121,6 +121,7 @@ fn no_file_contains_a_machine_path() {
                 && !path.is_symlink()
                 && name != "target"
                 && name != ".git"
+                && path != root().join("dist")
                 && name != "node_modules"
             {
                 walk(&path, found);

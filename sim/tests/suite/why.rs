@@ -248,7 +248,8 @@ fn a_rule_that_only_changes_the_timing_is_no_cause() {
 
 #[test]
 fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
-    let question = trial::explore::trial::Question::read("2.8", &[], "log", &[]).unwrap();
+    use simulator::search::explore::{Edition, trial::Question};
+    let question = Question::read("2.8", &[], "log", &[]).unwrap().of_edition(Edition::First);
     for (seed, flaw) in [(1514, "deleted-producer-state"), (4354, "reused-offsets")] {
         let attribution = question.attributed_trial(seed).failure.unwrap().attribution.unwrap();
         assert_eq!(attribution.causes(), [&Cause::Known(flaw)], "seed {seed}");
@@ -322,4 +323,54 @@ fn a_moved_log_may_have_the_checkpoint_of_its_cleaner_in_its_active_segment() {
         { "move_replica": { "of": "t-0", "at": "broker-0", "to": "/b" } }, { "run_for": "5s" }] }"#;
     let folder = crate::folder::Folder::with(&[("moved.json", scenario)]);
     folder.trial("run moved.json").says(0, &["no promise was broken"]);
+}
+
+#[test]
+fn the_last_leader_is_not_blamed_while_another_replica_is_eligible() {
+    let scenario = r#"{ "title": "The last member of the ISR loses power, and is back before the eligible replica",
+      "cluster": { "controllers": 1, "brokers": 3, "clients": { "producer-1": { "acks": "all" } },
+        "topics": { "orders": { "assignment": [[0, 1, 2]], "min.insync.replicas": 2 } } },
+      "steps": [
+        { "kill": "broker-1" }, { "run_for": "13s" },
+        { "produce": { "to": "orders-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "pause": "broker-2" }, { "run_until": { "isr": { "of": "orders-0", "is": ["broker-0"] } } },
+        { "power_off": "broker-0" }, { "run_for": "12s" }, { "restart": "broker-0" }, { "run_for": "5s" },
+        { "resume": "broker-2" }, { "run_for": "10s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    let told = why_of_text(scenario, "4.4", &["--rule", "planted-in-quorum=unclean-stays-eligible"]);
+    assert!(told.contains("acked-durable") && !told.contains("last-leader"), "{told}");
+}
+
+#[test]
+fn a_lost_abort_marker_explains_the_aborted_record_that_the_next_commit_includes() {
+    let scenario = r#"{ "title": "An unclean election removes an abort marker",
+      "cluster": { "controller_at": "broker-0", "brokers": 3,
+        "topics": { "orders": { "assignment": [[1, 2]] }, "__transaction_state": { "assignment": [[0]] } },
+        "clients": { "producer-1": { "transactional.id": "shop" } } },
+      "steps": [
+        { "init": "producer-1" }, { "begin": "producer-1" },
+        { "produce": { "to": "orders-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "shutdown": "broker-2" }, { "run_for": "5s" }, { "abort": "producer-1" }, { "run_for": "1s" },
+        { "kill": "broker-1" }, { "run_for": "20s" }, { "restart": "broker-2" }, { "run_for": "5s" },
+        { "elect_unclean": "orders-0" }, { "run_for": "3s" },
+        { "begin": "producer-1" }, { "produce": { "to": "orders-0", "value": "m2" } }, { "commit": "producer-1" },
+        { "run_for": "10s" }],
+      "verdicts": { "3.9": { "violates": ["committed-read"] } } }"#;
+    let told = why_of_text(scenario, "3.9", &[]);
+    assert!(told.contains("lost-marker"), "{told}");
+}
+
+#[test]
+fn the_flaw_behind_a_lost_page_cache_follows_an_upgrade_of_the_feature() {
+    let scenario = r#"{ "title": "Eligible leader replicas are switched on before the last leader loses power",
+      "cluster": { "controllers": 1, "brokers": 2, "features": { "eligible.leader.replicas.version": 0 },
+        "topics": { "t": { "assignment": [[0, 1]], "min.insync.replicas": 2 } } },
+      "steps": [
+        { "set_feature": { "feature": "eligible.leader.replicas.version", "level": 1 } }, { "run_for": "1s" },
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "kill": "broker-1" }, { "run_for": "3s" }, { "power_off": "broker-0" }, { "run_for": "12s" },
+        { "restart": "broker-1" }, { "restart": "broker-0" }, { "run_for": "10s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    let told = why_of_text(scenario, "4.4", &[]);
+    assert!(told.contains("Known flaw last-leader") && !told.contains("Known flaw page-cache"), "{told}");
 }

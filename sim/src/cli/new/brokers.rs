@@ -19,9 +19,10 @@ const RACK: &str = "broker.rack";
 /// The usual number of brokers, of racks and of controllers.
 pub(super) const USUAL: usize = 3;
 /// The settings whose value a cluster needs at least as many brokers for.
-const FACTORS: [&str; 3] = [
+const FACTORS: [&str; 4] = [
     "default.replication.factor",
     "offsets.topic.replication.factor",
+    "share.coordinator.state.topic.replication.factor",
     "transaction.state.log.replication.factor",
 ];
 

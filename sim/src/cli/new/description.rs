@@ -10,18 +10,25 @@ use super::servers::Servers;
 use super::{controllers, release, topics};
 use crate::cli::cluster_size::{self, ClusterSize};
 use crate::cli::properties::Place;
-use kafka::config::ConfigKind;
+use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
+use kafka::share::SHARE_STATE_TOPIC;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use serde_json::{Map, Value, json};
 use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 const INSTANCE_ID: &str = "group.instance.id";
-const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
-/// Kafka's default for `offsets.topic.replication.factor`.
-const DEFAULT_OFFSETS_FACTOR: usize = 3;
+/// The internal topics, each with the setting for its replicas.
+const INTERNAL_TOPICS: [(&str, &str); 3] = [
+    (OFFSETS_TOPIC, "offsets.topic.replication.factor"),
+    (TRANSACTION_STATE_TOPIC, "transaction.state.log.replication.factor"),
+    (SHARE_STATE_TOPIC, "share.coordinator.state.topic.replication.factor"),
+];
+/// Kafka's default for each of those settings.
+const DEFAULT_FACTOR: usize = 3;
 
 /// The cluster and the traffic of a new scenario.
 pub(super) struct Description {
@@ -58,13 +65,18 @@ impl Description {
         controllers::add(&mut cluster, control_plane, (&input, &servers, &brokers), &mut importer)?;
         let topics = topics::all(options, &input, &brokers, &mut importer)?;
         let busy_topics = topics.keys().filter(|name| !topics::is_reserved(name)).cloned().collect();
-        // A scenario without this setting gets a lower one that fits its brokers, but the user's cluster does not.
-        let has_factor = topics.contains_key(OFFSETS_TOPIC)
-            || brokers.shared.contains_key(OFFSETS_FACTOR)
-            || brokers.all.iter().any(|broker| broker.own.contains_key(OFFSETS_FACTOR));
-        if !options.server_properties.is_empty() && brokers.all.len() < DEFAULT_OFFSETS_FACTOR && !has_factor
-        {
-            cluster["settings"][OFFSETS_FACTOR] = json!(DEFAULT_OFFSETS_FACTOR);
+        // A scenario without these settings gets lower ones that fit its brokers, but the user's cluster does not.
+        if !options.server_properties.is_empty() && brokers.all.len() < DEFAULT_FACTOR {
+            for (topic, factor) in INTERNAL_TOPICS {
+                let is_given = topics.contains_key(topic)
+                    || brokers.shared.contains_key(factor)
+                    || brokers.all.iter().any(|broker| broker.own.contains_key(factor));
+                let exists =
+                    importer.eras.iter().all(|era| default_of(ConfigKind::Broker, era, factor).is_some());
+                if exists && !is_given {
+                    cluster["settings"][factor] = json!(DEFAULT_FACTOR);
+                }
+            }
         }
         cluster["topics"] = topics.into();
         let mut description = Description {

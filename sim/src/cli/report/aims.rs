@@ -1,5 +1,5 @@
-//! Finds the nodes that an incident is aimed at: those that lead partitions, coordinate groups or transactions, or are
-//! the active controller.
+//! Finds the nodes that an incident is aimed at: those that lead partitions, coordinate groups or transactions, are
+//! the active controller, or consume for a group.
 //!
 //! Which node has a role depends on the seed. The part of a run that precedes the incident is the same for all
 //! incidents, so it is run once for each seed, and the roles are read from its last state.
@@ -21,6 +21,7 @@ enum Role {
     GroupCoordinator,
     TransactionCoordinator,
     ActiveController,
+    GroupMember,
 }
 
 impl Role {
@@ -31,6 +32,7 @@ impl Role {
             Role::GroupCoordinator => "group-coordinator",
             Role::TransactionCoordinator => "transaction-coordinator",
             Role::ActiveController => "active-controller",
+            Role::GroupMember => "group-member",
         }
     }
 }
@@ -108,6 +110,18 @@ impl Roles {
         }
         let controller = cluster.controller().0.map(|id| cluster.name(id));
         roles.add(Role::ActiveController, controller, "", "the active controller".to_owned());
+        // For each group, the first of its members that own the most partitions.
+        let mut busiest = BTreeMap::new();
+        for client in &ready.names.clients {
+            let Some(group) = setting(&client.name, "group.id") else { continue };
+            let owned = world.nodes.find(&client.name).map_or(0, |node| cluster.owned(node).len());
+            if owned > busiest.get(group).map_or(0, |(most, _)| *most) {
+                busiest.insert(group, (owned, client.name.clone()));
+            }
+        }
+        for (group, (_, member)) in busiest {
+            roles.add(Role::GroupMember, Some(member), group, format!("a member of group {group}"));
+        }
         Ok(roles)
     }
 
@@ -131,7 +145,8 @@ impl Roles {
             return vec![Target::default()];
         }
         let mut targets: Vec<Target> = Vec::new();
-        for holder in &self.0 {
+        let hits_clients = incident == Incident::ConsumerCrash;
+        for holder in self.0.iter().filter(|holder| (holder.role == Role::GroupMember) == hits_clients) {
             let is_broker = !subject.separate_controllers().contains(&holder.node);
             let (nodes, also) = match incident {
                 Incident::RackLoss if is_broker => (self.rack(&holder.node, false, subject), None),
@@ -141,7 +156,7 @@ impl Roles {
                     let other = roles.into_iter().find_map(|role| self.first(role));
                     (other.and_then(|other| self.rack(&other.node, true, subject)), other)
                 }
-                Incident::FrozenBroker => (Some(vec![holder.node.clone()]), None),
+                Incident::FrozenBroker | Incident::ConsumerCrash => (Some(vec![holder.node.clone()]), None),
                 _ => (is_broker.then(|| vec![holder.node.clone()]), None),
             };
             let Some(nodes) = nodes else { continue };

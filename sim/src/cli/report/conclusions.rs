@@ -41,10 +41,10 @@ pub(super) fn of(findings: &Findings<'_>) -> Vec<String> {
     all.extend(by_reason(too_light).iter().map(|why| item("Too little traffic", why)));
     all.extend(findings.without_effect.iter().map(|sentence| item("No effect", sentence)));
     all.extend(risks::of(subject).iter().map(|risk| item("Risk", risk)));
-    all.extend(findings.caveats.iter().map(|caveat| item("About the file", caveat)));
     all.extend(subject.own.warning().map(|warning| item("Left out", &warning)));
     all.push(best_setting(findings));
     all.extend(upgraded.iter().flat_map(upgrade));
+    all.extend(findings.caveats.iter().map(|caveat| item("About the file", caveat)));
     all
 }
 
@@ -207,7 +207,12 @@ fn best_setting(Findings { rows, advice, .. }: &Findings<'_>) -> String {
         .into_iter()
         .map(|it| format!("\n  - Worse with it: {}.", plain(&it)));
     let worse: String = worse.collect();
-    format!("**{LABEL}:** {}. {} {price}{worse}", code(&remedy.setting_in_words()), plain(&gain))
+    format!(
+        "**{LABEL}:** {} on the {}. {} {price}{worse}",
+        code(&remedy.setting_in_words()),
+        remedy.places(),
+        plain(&gain)
+    )
 }
 
 fn upgrade(Upgraded { subject, changes, roll, migrates, .. }: &Upgraded) -> Vec<String> {
@@ -218,7 +223,7 @@ fn upgrade(Upgraded { subject, changes, roll, migrates, .. }: &Upgraded) -> Vec<
             1 => "A rare failure ends worse".to_owned(),
             count => format!("{count} rare failures end worse. The worst"),
         };
-        format!("{failures}: {}. Then {}. {}", story.title, story.harm, story.lesson)
+        format!("{failures}: {}. Then {}. {}", story.title, story.harm, story.advice())
     }));
     let mut text = format!("**Upgrade to {}.** ", subject.era);
     text.extend(migrates.then(|| format!("{MIGRATION} ")));

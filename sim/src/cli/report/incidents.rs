@@ -5,11 +5,12 @@ use super::costs::{Cost, time};
 use super::runs::{Row, worst_of};
 use super::subject::Subject;
 use serde_json::{Value, json};
-use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
 
 /// The shortest wait that counts as an outage, in microseconds.
 const OUTAGE: u64 = 1_000_000;
+
+const NO_GROUP: &str = "the file has no consumer group";
 
 /// A standard incident.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -22,11 +23,12 @@ pub(super) enum Incident {
     ControllerLoss,
     SlowDisk,
     ConsumerDeployment,
+    ConsumerCrash,
     RollingUpgrade,
 }
 
 impl Incident {
-    pub const STANDARD: [Incident; 8] = [
+    pub const STANDARD: [Incident; 9] = [
         Incident::Nothing,
         Incident::RollingRestart,
         Incident::BrokerCrash,
@@ -35,6 +37,7 @@ impl Incident {
         Incident::ControllerLoss,
         Incident::SlowDisk,
         Incident::ConsumerDeployment,
+        Incident::ConsumerCrash,
     ];
 
     /// Returns the name that `--replay` takes.
@@ -48,6 +51,7 @@ impl Incident {
             Incident::ControllerLoss => "controller-loss",
             Incident::SlowDisk => "slow-disk",
             Incident::ConsumerDeployment => "consumer-deployment",
+            Incident::ConsumerCrash => "consumer-crash",
             Incident::RollingUpgrade => "rolling-upgrade",
         }
     }
@@ -64,7 +68,11 @@ impl Incident {
     pub fn is_aimed(self) -> bool {
         matches!(
             self,
-            Incident::BrokerCrash | Incident::FrozenBroker | Incident::RackLoss | Incident::SlowDisk
+            Incident::BrokerCrash
+                | Incident::FrozenBroker
+                | Incident::RackLoss
+                | Incident::SlowDisk
+                | Incident::ConsumerCrash
         )
     }
 
@@ -72,6 +80,8 @@ impl Incident {
     pub fn targets(self, subject: &Subject, roles: &Roles) -> Result<Vec<Target>, String> {
         match roles.targets(self, subject) {
             targets if !targets.is_empty() => Ok(targets),
+            _ if self == Incident::ConsumerCrash && !subject.has_group() => Err(NO_GROUP.to_owned()),
+            _ if self == Incident::ConsumerCrash => Err("no member of a group owns a partition".to_owned()),
             _ if self != Incident::RackLoss => Err("no broker has a role".to_owned()),
             _ if subject.racks().is_empty() => Err("no broker has a `broker.rack`".to_owned()),
             _ => Err("no broker with a role has a `broker.rack`".to_owned()),
@@ -112,7 +122,7 @@ impl Incident {
 
     /// Returns a sentence that describes the incident, and its steps. In an aimed incident, `nodes` fail.
     pub fn steps(self, subject: &Subject, nodes: &[String]) -> Result<(String, Value), String> {
-        let (ready, broker) = (&subject.cluster, nodes.first());
+        let node = nodes.first();
         let (uses_kraft, is_separate) = (subject.uses_kraft(), !subject.separate_controllers().is_empty());
         let servers = if is_separate { &["controllers", "brokers"][..] } else { &["brokers"] };
         let roll = |release: Option<String>| -> Vec<Value> {
@@ -131,12 +141,12 @@ impl Incident {
             }
             Incident::BrokerCrash => (
                 "The process of a broker is killed, and restarted after 45 s".to_owned(),
-                outage(json!({ "kill": broker }), json!({ "restart": broker })),
+                outage(json!({ "kill": node }), json!({ "restart": node })),
             ),
             Incident::FrozenBroker => (
                 "The process of a broker or a controller stands still for 45 s, with its connections open"
                     .to_owned(),
-                outage(json!({ "pause": broker }), json!({ "resume": broker })),
+                outage(json!({ "pause": node }), json!({ "resume": node })),
             ),
             Incident::RackLoss => (
                 format!(
@@ -153,26 +163,27 @@ impl Incident {
                 json!([{ "kill": "controller" }, { "run_for": "45s" }]),
             ),
             Incident::SlowDisk => {
-                let slow = |factor: u32| json!({ "disk": { "at": broker, "fault": { "slow": factor } } });
+                let slow = |factor: u32| json!({ "disk": { "at": node, "fault": { "slow": factor } } });
                 // Only a broker with a described machine has a disk that can be slow.
-                let machine = json!({ "machines": { "of": broker }, "may_miss": true });
+                let machine = json!({ "machines": { "of": node }, "may_miss": true });
                 (
                     "The disk of a broker is 400 times slower for 45 s".to_owned(),
                     json!([machine, slow(400), { "run_for": "45s" }, slow(1), { "run_for": "10s" }]),
                 )
             }
             Incident::ConsumerDeployment => {
-                let subscribes = |step: &Step| matches!(step, Step::Subscribe(_) | Step::Transform(_));
-                if !subject.own.steps.iter().any(subscribes)
-                    && ready.names.clients.iter().all(|it| it.spec.subscribe.is_none())
-                {
-                    return Err("the file has no consumer group".to_owned());
+                if !subject.has_group() {
+                    return Err(NO_GROUP.to_owned());
                 }
                 (
                     "The group members are closed cleanly, one at a time. Each is down for 5 s".to_owned(),
                     json!([{ "rolling_restart": { "of": "consumers" } }, { "run_for": "5s" }]),
                 )
             }
+            Incident::ConsumerCrash => (
+                "The process of a group member is killed, and restarted after 60 s".to_owned(),
+                json!([{ "kill": node }, { "run_for": "60s" }, { "restart": node }, { "run_for": "10s" }]),
+            ),
             Incident::RollingUpgrade => {
                 let target = subject.target.as_ref().ok_or("it requires `--upgrade-to`")?;
                 let mut steps = roll(Some(target.to_string()));

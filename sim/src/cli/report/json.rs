@@ -47,6 +47,7 @@ pub(super) fn text(findings: &Findings<'_>) -> String {
         "settings_tried": advice.tried.iter().map(setting).collect::<Value>(),
         "best_setting": advice.best.as_ref().map(|remedy| json!({
             "setting": remedy.setting_in_words(),
+            "where": remedy.places(),
             "price": remedy.price,
             "incidents": rows(&remedy.subject, &remedy.rows),
         })),

@@ -223,7 +223,7 @@ fn upgrade(
         ),
     ];
     let stories = changes.worse_stories.iter().map(|story| {
-        let text = format!("{}. In {to}, {}. {}", story.title, story.harm, story.lesson);
+        let text = format!("{}. In {to}, {}. {}", story.title, story.harm, story.advice());
         format!("{} {}", plain(&text), code(&story.command))
     });
     let mut section = |title: &str, list: String| {
@@ -252,6 +252,9 @@ pub(super) fn limits(findings: &Findings<'_>) -> Vec<String> {
          show rare failures; trial explore searches for those.",
         "Waits come from Kafka's timeouts and protocol. Machines have unlimited capacity and the logs are short, so \
          catching up, log recovery and a cold JVM take longer in a real cluster.",
+        "The waits after a crash and in a rolling restart were compared with real brokers. A real rolling restart \
+         delayed records by up to 1 s, which can be more than the figure here. The other waits were not compared.",
+        "A crash of a consumer skips or repeats only the records that it has in hand at that moment.",
         "Clients behave as Kafka's Java clients.",
         "A wait that had not ended with its run is marked with \"at least\". A send that is unanswered then would \
          fail after delivery.timeout.ms if the outage lasted.",

@@ -57,8 +57,9 @@ const AFTER_UPGRADE: &str = "-after-upgrade";
 
 The report takes the cluster, the applications and the traffic from FILE, but not its faults. `trial new` writes such \
 a file. The incidents are: no-incident, rolling-restart, broker-crash, frozen-broker, rack-loss, controller-loss, \
-slow-disk and consumer-deployment, and with --upgrade-to also rolling-upgrade. The failure of a broker or a rack is \
-aimed at each role in turn: partition-leader, group-coordinator, transaction-coordinator and active-controller.
+slow-disk, consumer-deployment and consumer-crash, and with --upgrade-to also rolling-upgrade. The failure of a broker or a rack is \
+aimed at each role in turn: partition-leader, group-coordinator, transaction-coordinator and active-controller. \
+A consumer-crash is aimed at a group-member.
 Exit codes: 0 the report is complete (even if it shows damage), 2 bad input.")]
 pub struct Report {
     /// A scenario file, or the name of a built-in scenario.
@@ -139,7 +140,8 @@ impl Findings<'_> {
         let arguments = self.arguments;
         let is_roll = run.incident == Incident::RollingUpgrade;
         let is_upgraded = subject.era != self.subject.era;
-        let mut words = vec!["trial".to_owned(), "report".to_owned(), arguments.file.display().to_string()];
+        let mut words =
+            vec![super::name::typed().to_owned(), "report".to_owned(), arguments.file.display().to_string()];
         let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
         arguments.era.iter().for_each(|era| option("--era", era.clone()));
         let target = arguments.upgrade_to.iter().filter(|_| is_upgraded || is_roll);

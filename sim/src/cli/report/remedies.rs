@@ -8,6 +8,7 @@ use super::costs::{Cost, Harm};
 use super::incidents::Incident;
 use super::runs::{Plan, Row, Run, measured};
 use super::subject::Subject;
+use kafka::config::{ConfigKind, default_of, has_an_effect};
 use simulator::scenarios::given::{Given, belongs_to_somebody};
 use std::cmp::Reverse;
 
@@ -142,6 +143,22 @@ pub(super) struct Remedy {
 impl Remedy {
     pub fn setting_in_words(&self) -> String {
         format!("{}={}", self.setting.0, self.setting.1)
+    }
+
+    /// Lists the kinds of nodes on which the setting was changed, such as `producers, consumers`.
+    pub fn places(&self) -> String {
+        let name = &self.setting.0;
+        let servers = if self.subject.uses_kraft() { "brokers and controllers" } else { "brokers" };
+        let all = [
+            (ConfigKind::Producer, "producers"),
+            (ConfigKind::Consumer, "consumers"),
+            (ConfigKind::Topic, "topics"),
+            (ConfigKind::Broker, servers),
+        ];
+        let has = |kind| default_of(kind, &self.subject.era, name).is_some() && has_an_effect(kind, name);
+        let places: Vec<&str> =
+            all.into_iter().filter(|(kind, _)| has(*kind)).map(|(_, place)| place).collect();
+        places.join(", ")
     }
 }
 

@@ -4,6 +4,8 @@ use super::subject::{PlacedTopic, Subject};
 use crate::tools::upgrade::{Features, producers_with_weak_acks};
 use kafka::coordinator::is_internal;
 use simulator::observers::outages::replication_setting;
+use simulator::scenarios::groups::CommitsWord;
+use simulator::scenarios::step::Step;
 
 /// Returns one sentence for each risk.
 pub(super) fn of(subject: &Subject) -> Vec<String> {
@@ -32,6 +34,10 @@ pub(super) fn of(subject: &Subject) -> Vec<String> {
         (
             "Without acks=all, a leader that fails can lose acknowledged records",
             producers_with_weak_acks(ready),
+        ),
+        (
+            "A consumer that commits an offset before it has processed the record skips records if it crashes",
+            early_committers(subject),
         ),
         (
             "A partition with one replica is offline while its broker is down, and can lose records",
@@ -63,6 +69,29 @@ pub(super) fn of(subject: &Subject) -> Vec<String> {
     let one_broker = (ready.names.brokers.len() == 1)
         .then(|| "The cluster has one broker, so every restart is an outage".to_owned());
     one_broker.into_iter().chain(of_quorum(subject)).chain(risks).chain(unclean).collect()
+}
+
+/// Returns the consumers that commit before their work, or whose threads may still be working at an automatic commit.
+fn early_committers(subject: &Subject) -> Vec<&str> {
+    let mut early = Vec::new();
+    for client in &subject.cluster.names.clients {
+        let spec = &client.spec;
+        let mut commits = spec.commits;
+        for step in &subject.own.steps {
+            if let Step::Process(process) = step
+                && process.by.0.contains(&client.name)
+            {
+                commits = process.commits.or(commits);
+            }
+        }
+        let auto_commit = spec.settings.get("enable.auto.commit");
+        let commits_automatically = auto_commit.is_none_or(|setting| setting.0.eq_ignore_ascii_case("true"));
+        let has_threads = spec.threads.is_some_and(|threads| threads > 0);
+        if commits == Some(CommitsWord::BeforeWork) || commits_automatically && has_threads {
+            early.push(client.name.as_str());
+        }
+    }
+    early
 }
 
 /// Lists the first names of topics or clients. An internal topic is listed with the setting for its replicas.

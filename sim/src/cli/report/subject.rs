@@ -279,6 +279,11 @@ impl Subject {
         self.workloads().map(|workload| workload.every.0).min().unwrap_or_default()
     }
 
+    pub fn has_group(&self) -> bool {
+        self.own.steps.iter().any(|step| matches!(step, Step::Subscribe(_) | Step::Transform(_)))
+            || self.cluster.names.clients.iter().any(|client| client.spec.subscribe.is_some())
+    }
+
     pub fn uses_kraft(&self) -> bool {
         has_quorum(self.cluster.scenario(), &self.era)
     }

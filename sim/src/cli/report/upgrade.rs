@@ -37,6 +37,18 @@ pub(super) struct WorseStory {
     pub before: String,
     pub after: String,
     pub command: String,
+    /// The KRaft features without which the scenario is not worse. An upgrade does not raise them.
+    pub needs: Vec<String>,
+}
+
+impl WorseStory {
+    /// Returns the lesson, and the features that the failure needs.
+    pub fn advice(&self) -> String {
+        match &self.needs[..] {
+            [] => self.lesson.clone(),
+            needs => format!("{} This happens only after you raise {}.", self.lesson, needs.join(" and ")),
+        }
+    }
 }
 
 /// The differences between the releases that apply to the user's file, each as a sentence.
@@ -95,7 +107,7 @@ impl Upgraded {
             better_incidents: changed_incidents(rows_before, &rows, false),
             worse_stories: Vec::from_iter(stories.map(|story| {
                 let [before, after] = story.results;
-                let command = format!("trial run {} --era {to}", story.story);
+                let command = format!("{} run {} --era {to}", crate::cli::name::typed(), story.story);
                 WorseStory {
                     title: story.title,
                     lesson: story.lesson,
@@ -103,6 +115,7 @@ impl Upgraded {
                     before,
                     after,
                     command,
+                    needs: story.needs,
                 }
             })),
             downsides: gone.filter(|fix| fix.has_price()).map(|fix| in_words(fix, fix.after)).collect(),

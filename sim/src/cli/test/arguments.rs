@@ -34,7 +34,7 @@ const LARGEST_SAMPLES: u64 = 1 << 20;
     mut_arg("era", |era| era.help("The Kafka release [default: the newest, or the first in the file's verdicts]")),
     mut_arg("seed", |seed| seed.help("Run only this seed").conflicts_with("seeds")),
     mut_arg("set", |set| set.help("A Kafka setting of the brokers, as in min.insync.replicas=2. Can be repeated")),
-    mut_arg("jobs", |jobs| jobs.help("The number of seeds that run at once [default: one for each processor, and two in real time]")),
+    mut_arg("jobs", |jobs| jobs.help("The number of seeds that run at once [default: one for each processor, two for each in real time]")),
     after_help = "Examples:
   trial test --seed 1 -- printenv BOOTSTRAP_SERVERS
 
@@ -105,7 +105,7 @@ pub struct Test {
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
     /// Add faults that a correct service with usual settings may not survive: reject_record, offset_out_of_range,
-    /// add_partitions, fatal_errors. Takes a list.
+    /// add_partitions, fatal_errors, power_off_instance. Takes a list.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Optional::read)]
     pub(crate) with: Vec<Optional>,
     /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.

@@ -5,9 +5,10 @@
 mod typed;
 
 use crate::cli::properties::{Place, plain_text};
-use saphyr_parser::{Event, Parser, ScalarStyle};
+use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,6 +16,8 @@ use std::sync::Arc;
 const DEEPEST: usize = 100;
 /// The most bytes that the copies for anchors and aliases may take. A few lines of aliases can stand for gigabytes.
 const MOST_COPIED: usize = 50_000_000;
+/// The most lines of a file that are indented to make it valid. The file is parsed again for each.
+const MOST_LOOSE_LINES: usize = 100;
 
 /// A value in a YAML document.
 #[derive(Clone, Debug)]
@@ -23,6 +26,9 @@ pub(super) struct Yaml {
     pub place: Place,
     /// The position among the entries of its map, in the file.
     rank: usize,
+    /// Whether the value has one of Compose's tags `!override` and `!reset`, so that it is not merged with earlier
+    /// ones.
+    pub replaces: bool,
     value: Value,
 }
 
@@ -132,7 +138,32 @@ fn map(children: Vec<Yaml>, repeated: Repeated) -> Result<Value, Problem> {
 struct Open {
     place: Place,
     anchor: usize,
+    replaces: bool,
     children: Vec<Yaml>,
+}
+
+fn replaces(tag: Option<&Cow<'_, Tag>>) -> bool {
+    tag.is_some_and(|tag| tag.handle == "!" && ["override", "reset"].contains(&tag.suffix.as_str()))
+}
+
+/// Indents the lines between brackets that stand in or before the column of their key. YAML 1.2 forbids those, but
+/// Compose and Kubernetes accept them, and a closing bracket is often written so.
+fn with_loose_lines_indented(text: &str) -> Cow<'_, str> {
+    let loose_line = |text: &str| {
+        let error = Parser::new_from_str(text).find_map(Result::err)?;
+        let is_loose =
+            ["invalid indentation", "invalid indentation in flow construct"].contains(&error.info());
+        is_loose.then(|| error.marker().line())
+    };
+    let mut indented = Cow::Borrowed(text);
+    for _ in 0..MOST_LOOSE_LINES {
+        let Some(number) = loose_line(&indented) else { return indented };
+        let earlier = || indented.split_inclusive('\n').take(number - 1);
+        let start = earlier().map(str::len).sum();
+        let deepest = earlier().map(|line| line.find(|letter| !" -".contains(letter)).unwrap_or(0)).max();
+        indented.to_mut().insert_str(start, &" ".repeat(deepest.unwrap_or(0) + 1));
+    }
+    Cow::Borrowed(text)
 }
 
 /// Parses all documents of a file, except empty ones.
@@ -141,7 +172,7 @@ pub(super) fn parse(source: &Source, repeated: Repeated) -> Result<Vec<Yaml>, Pr
     let line = |line| Place { file: Arc::clone(&file), line };
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
     let (mut anchors, mut copied) = (BTreeMap::<usize, Yaml>::new(), 0);
-    for event in Parser::new_from_str(&text) {
+    for event in Parser::new_from_str(&with_loose_lines_indented(&text)) {
         let (event, span) = event.map_err(|error| {
             line(error.marker().line()).problem(format!("this is not valid YAML: {}", error.info()))
         })?;
@@ -159,26 +190,33 @@ pub(super) fn parse(source: &Source, repeated: Repeated) -> Result<Vec<Yaml>, Pr
             Event::SequenceStart(..) | Event::MappingStart(..) if open.len() == DEEPEST => {
                 return Err(too_deep());
             }
-            Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
-                open.push(Open { place: place.clone(), anchor, children: Vec::new() });
+            Event::SequenceStart(anchor, tag) | Event::MappingStart(anchor, tag) => {
+                open.push(Open {
+                    place: place.clone(),
+                    anchor,
+                    replaces: replaces(tag.as_ref()),
+                    children: Vec::new(),
+                });
                 continue;
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                let Open { place, anchor, children } = open.pop().expect("each end follows a start");
+                let Open { place, anchor, replaces, children } =
+                    open.pop().expect("each end follows a start");
                 let is_map = matches!(event, Event::MappingEnd);
                 (
                     Yaml {
                         place,
                         rank: 0,
+                        replaces,
                         value: if is_map { map(children, repeated)? } else { Value::List(children) },
                     },
                     anchor,
                 )
             }
-            Event::Scalar(text, style, anchor, _) => {
+            Event::Scalar(text, style, anchor, tag) => {
                 let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
                 let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
-                (Yaml { place: place.clone(), rank: 0, value }, anchor)
+                (Yaml { place: place.clone(), rank: 0, replaces: replaces(tag.as_ref()), value }, anchor)
             }
             Event::Alias(anchor) => {
                 let original = anchors.get(&anchor);
@@ -220,6 +258,18 @@ mod tests {
         let entries = all[0].get("c").unwrap().entries();
         let entries = entries.map(|(key, value)| format!("{} {key}={}", value.place, value.as_setting()));
         assert_eq!(Vec::from_iter(entries), ["y:6 x=03", "y:3 y=1", "y:4 z=2"]);
+    }
+
+    #[test]
+    fn lines_between_brackets_need_no_indentation() {
+        let all = read("a:\n  - b: [\n      1,\n    2,\n    ]\n    c: {\nx: 1\n}\nd: |\n  }\n").unwrap();
+        let item = &all[0].get("a").unwrap().items()[0];
+        assert_eq!(
+            (item.get("b").unwrap().as_setting(), item.text_at(&["c", "x"])),
+            ("1,2".to_owned(), Some("1"))
+        );
+        assert_eq!(all[0].text_at(&["d"]), Some("}\n"));
+        assert!(read("a: [1,\nb: 2\nc: 3\n").is_err());
     }
 
     #[test]

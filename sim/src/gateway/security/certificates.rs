@@ -88,7 +88,8 @@ impl Certificates {
     /// Returns the error for certificates that can be read, but that TLS does not accept.
     pub fn unusable(&self, error: impl std::fmt::Display) -> Problem {
         Problem::new(format!("the certificates in {} cannot be used: {error}", self.directory.display())).help(format!(
-            "{CERTIFICATE} must be an X.509 version 3 certificate for {KEY}, which must be an RSA, ECDSA or Ed25519 key"
+            "{CERTIFICATE} must be an X.509 version 3 certificate for {KEY}, which must be an Ed25519 key, an RSA \
+             key of 2048 to 4096 bits, or an ECDSA key with the curve P-256 or P-384"
         ))
     }
 

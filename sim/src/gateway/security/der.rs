@@ -1,4 +1,4 @@
-//! The ASN.1 structures that the TLS libraries do not offer: a certificate's names and validity, and a trust store.
+//! The ASN.1 structures that the TLS libraries do not offer: the fields of a certificate, and a trust store.
 
 use crate::host::Date;
 use yasna::models::{ObjectIdentifier, TaggedDerValue};
@@ -23,11 +23,17 @@ const X509_CERTIFICATE: &[u64] = &[1, 2, 840, 113_549, 1, 9, 22, 1];
 /// The attribute without which Java ignores a certificate that has no key, and its value for any purpose.
 const TRUSTED_FOR: &[u64] = &[2, 16, 840, 1, 113_894, 746_875, 1, 1];
 const ANY_PURPOSE: &[u64] = &[2, 5, 29, 37, 0];
+const KEY_USAGE: &[u64] = &[2, 5, 29, 15];
+const BASIC_CONSTRAINTS: &[u64] = &[2, 5, 29, 19];
+const EXTENDED_KEY_USAGE: &[u64] = &[2, 5, 29, 37];
+const CLIENT_AUTHENTICATION: &[u64] = &[1, 3, 6, 1, 5, 5, 7, 3, 2];
 
 /// The positions of fields in an X.509 version 3 certificate, after its version, serial number and algorithm.
 const ISSUER: usize = 3;
 const VALIDITY: usize = 4;
 const SUBJECT: usize = 5;
+const PUBLIC_KEY: usize = 6;
+const EXTENSIONS: usize = 7;
 
 /// The dates at which certificates are valid. There are none if `from` is after `until`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -65,6 +71,85 @@ fn field(certificate: &[u8], index: usize) -> ASN1Result<Vec<u8>> {
 /// Returns whether `certificate` names the subject of `authority` as its issuer.
 pub(super) fn names_as_issuer(certificate: &[u8], authority: &[u8]) -> bool {
     field(certificate, ISSUER).is_ok_and(|issuer| field(authority, SUBJECT) == Ok(issuer))
+}
+
+/// The parts of a certificate that show who has issued it.
+pub(super) struct Signed {
+    pub content: Vec<u8>,
+    /// The identifier of the signature algorithm, without the sequence around it.
+    pub algorithm: Vec<u8>,
+    pub signature: Vec<u8>,
+}
+
+fn bits(encoded: &[u8]) -> ASN1Result<Vec<u8>> {
+    Ok(yasna::parse_der(encoded, |reader| reader.read_bitvec_bytes())?.0)
+}
+
+pub(super) fn signed(certificate: &[u8]) -> ASN1Result<Signed> {
+    let algorithm = yasna::parse_der(&element(certificate, 1)?, |reader| reader.read_tagged_der())?;
+    Ok(Signed {
+        content: element(certificate, 0)?,
+        algorithm: algorithm.value().to_vec(),
+        signature: bits(&element(certificate, 2)?)?,
+    })
+}
+
+pub(super) fn public_key(certificate: &[u8]) -> ASN1Result<Vec<u8>> {
+    bits(&element(&field(certificate, PUBLIC_KEY)?, 1)?)
+}
+
+/// Returns the value of an extension, if the certificate has it.
+fn extension(certificate: &[u8], wanted: &[u64]) -> ASN1Result<Option<Vec<u8>>> {
+    let one = |reader: BERReader<'_, '_>| {
+        reader.read_sequence(|parts| {
+            let kind = parts.next().read_oid()?;
+            let _is_critical = parts.read_optional(|it| it.read_bool())?;
+            Ok((kind, parts.next().read_bytes()?))
+        })
+    };
+    let all = yasna::parse_der(&field(certificate, EXTENSIONS)?, |reader| {
+        reader.read_tagged(Tag::context(3), |all| all.collect_sequence_of(one))
+    })?;
+    Ok(all.into_iter().find(|(kind, _)| kind.components() == wanted).map(|(_, value)| value))
+}
+
+/// Returns whether a certificate has `CA:TRUE`.
+pub(super) fn is_authority(certificate: &[u8]) -> bool {
+    let Ok(Some(constraints)) = extension(certificate, BASIC_CONSTRAINTS) else { return false };
+    element(&constraints, 0).and_then(|flag| yasna::parse_der(&flag, |it| it.read_bool())) == Ok(true)
+}
+
+/// Returns how many intermediate certificates may follow that of an authority, if it limits them.
+pub(super) fn path_length(certificate: &[u8]) -> Option<u64> {
+    let constraints = extension(certificate, BASIC_CONSTRAINTS).ok()??;
+    yasna::parse_der(&element(&constraints, 1).ok()?, |it| it.read_u64()).ok()
+}
+
+/// A bit in the first byte of a certificate's key usage.
+#[derive(Copy, Clone)]
+pub(super) enum KeyUsage {
+    DigitalSignature = 0x80,
+    KeyCertSign = 0x04,
+}
+
+/// Returns whether a certificate allows this use of its key. One without a key usage allows all.
+pub(super) fn allows(certificate: &[u8], wanted: KeyUsage) -> bool {
+    let usage = extension(certificate, KEY_USAGE).ok().flatten();
+    usage.is_none_or(|usage| {
+        bits(&usage).is_ok_and(|bits| bits.first().is_some_and(|it| it & wanted as u8 != 0))
+    })
+}
+
+/// Returns whether the extended key usage of a certificate allows it to identify a client.
+pub(super) fn is_for_clients(certificate: &[u8]) -> bool {
+    let Ok(usage) = extension(certificate, EXTENDED_KEY_USAGE) else { return false };
+    usage.is_none_or(|usage| {
+        let purposes = yasna::parse_der(&usage, |all| all.collect_sequence_of(|it| it.read_oid()));
+        purposes
+            .iter()
+            .flatten()
+            .any(|it| [CLIENT_AUTHENTICATION, ANY_PURPOSE].contains(&&it.components()[..]))
+    })
 }
 
 pub(super) fn validity(certificate: &[u8]) -> ASN1Result<Validity> {

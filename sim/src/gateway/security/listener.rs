@@ -1,6 +1,7 @@
 //! What a broker's port accepts, and why it has refused a client.
 
 use super::certificates::Certificates;
+use super::client_trust::ClientTrust;
 use super::der::{self, Validity};
 use super::logins::{OTHER_DATE, Protocol};
 use crate::host::Date;
@@ -132,6 +133,9 @@ impl Listener {
             Error::NoCertificatesPresented => {
                 "a client has no certificate, but `ssl.client.auth` is required".into()
             }
+            Error::InvalidCertificate(CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. }) => {
+                "a client's certificate has a key usage without `digitalSignature`, or an extended one without `clientAuth`".into()
+            }
             Error::InvalidCertificate(why) => {
                 format!(
                     "a client's certificate is not valid ({why}). It must be an X.509 version 3 certificate that {authority} has issued"
@@ -154,14 +158,16 @@ fn server_config(
     let mut roots = RootCertStore::empty();
     certificates.authorities.iter().try_for_each(|authority| roots.add(authority.clone()))?;
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), Arc::clone(&provider));
-    let verifier = match of_clients {
+    let strict = match of_clients {
         ClientCertificates::None => WebPkiClientVerifier::no_client_auth(),
         ClientCertificates::Requested => verifier.allow_unauthenticated().build()?,
         ClientCertificates::Required => verifier.build()?,
     };
+    let authorities = certificates.authorities.clone();
+    let trust = ClientTrust { strict, authorities, algorithms: provider.signature_verification_algorithms };
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
-        .with_client_cert_verifier(verifier)
+        .with_client_cert_verifier(Arc::new(trust))
         .with_single_cert(certificates.chain.clone(), certificates.key.clone_key())?;
     // A resumed session would make a connection depend on earlier runs.
     config.session_storage = Arc::new(NoServerSessionStorage {});

@@ -14,6 +14,7 @@
 //! | `hiding`       | removes passwords from text                                                    |
 
 mod certificates;
+mod client_trust;
 mod der;
 mod gate;
 mod hiding;

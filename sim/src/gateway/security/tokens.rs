@@ -6,8 +6,9 @@ use crate::gateway::control::is_equal_in_constant_time;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use kafka::messages::sasl_authenticate::Claim;
 use kafka::time::Timestamp;
+use regex_lite::Regex;
 use serde_json::Value;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 pub(super) const OTHER_IDENTITY: &str =
     "Authentication failed: Client requested an authorization id that is different from username";
@@ -39,16 +40,23 @@ pub(super) fn plain(token: &str, users: &Users) -> Claim {
     }
 }
 
+/// Returns the authorization id and the token of a client's first message, if it has the grammar of
+/// `OAuthBearerClientInitialResponse`. The id is empty if there is none.
+fn initial_response(message: &str) -> Option<(&str, &str)> {
+    static MESSAGE: LazyLock<Regex> = LazyLock::new(|| {
+        let name = r"(?:[\x01-\x2B\x2D-\x3C\x3E-\x7F]|=2C|=3D)+";
+        let pair = r"[A-Za-z]+=[\x21-\x7E \t\r\n]+\x01";
+        Regex::new(&format!(r"^n,(?:a=({name}))?,\x01((?:{pair})*)\x01$")).expect("the pattern is valid")
+    });
+    static AUTH: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"^(?i:bearer) +([-_~+/.a-zA-Z0-9]+=*)$").expect("the pattern is valid"));
+    let parts = MESSAGE.captures(message)?;
+    let auth = parts.get(2)?.as_str().rsplit('\u{1}').find_map(|pair| pair.strip_prefix("auth="))?;
+    Some((parts.get(1).map_or("", |identity| identity.as_str()), AUTH.captures(auth)?.get(1)?.as_str()))
+}
+
 pub(super) fn bearer(message: &str) -> Claim {
-    let parts = || {
-        let (identity, pairs) =
-            message.strip_prefix("n,")?.strip_suffix("\u{1}\u{1}")?.split_once(",\u{1}")?;
-        let (scheme, token) =
-            pairs.split('\u{1}').find_map(|pair| pair.strip_prefix("auth="))?.split_once(' ')?;
-        let identity = if identity.is_empty() { identity } else { identity.strip_prefix("a=")? };
-        scheme.eq_ignore_ascii_case("bearer").then_some((identity, token.trim_start()))
-    };
-    let Some((identity, token)) = parts() else { return refused(None, None) };
+    let Some((identity, token)) = initial_response(message) else { return refused(None, None) };
     match claims(token).unwrap_or(Claim::InvalidToken) {
         Claim::Token { user, .. } if !identity.is_empty() && *identity != *user => {
             let identity = simulator::observers::trace::layout::abbreviated(identity, LONGEST_NAME);
@@ -64,9 +72,7 @@ pub(super) fn bearer(message: &str) -> Claim {
 
 /// Returns what an unsecured JSON Web Token says, if it is well-formed.
 fn claims(token: &str) -> Option<Claim> {
-    let json = |part: &str| {
-        serde_json::from_slice(&BASE64_URL_SAFE_NO_PAD.decode(part.trim_end_matches('=')).ok()?).ok()
-    };
+    let json = |part: &str| serde_json::from_slice(&BASE64_URL_SAFE_NO_PAD.decode(part).ok()?).ok();
     let (header, claims) = token.strip_suffix('.')?.split_once('.')?;
     let (header, claims): (Value, Value) = (json(header)?, json(claims)?);
     let user = claims["sub"].as_str().filter(|user| !user.trim().is_empty() && user.len() <= LONGEST_NAME)?;
@@ -90,6 +96,20 @@ mod tests {
         }
         for wrong in ["", "\0a\0two", "\0a\0on", "\0a\0", "b\0a\0one", "\0a\0one\0", "\0c\0one"] {
             assert!(matches!(plain(wrong, &users), Claim::Refused { .. }), "{wrong:?}");
+        }
+    }
+
+    #[test]
+    fn the_first_message_of_oauthbearer_has_kafkas_grammar() {
+        let read = |text: &str| {
+            initial_response(&text.replace('|', "\u{1}")).map(|(id, token)| format!("{id}:{token}"))
+        };
+        assert_eq!(read("n,,|auth=bearer  a.b.==|trace=1||").unwrap(), ":a.b.==");
+        assert_eq!(read("n,a=x=2Cy,|auth=Bearer a.b.||").unwrap(), "x=2Cy:a.b.");
+        for wrong in
+            ["n,,|auth=Bearer a=.b.||", "n,a=,|auth=Bearer a.b.||", "n,,|auth=Bearer a.b.|trace-id=1||"]
+        {
+            assert_eq!(read(wrong), None, "{wrong}");
         }
     }
 

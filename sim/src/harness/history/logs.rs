@@ -120,6 +120,11 @@ pub(crate) enum Removal {
 }
 
 impl Entry {
+    /// Returns an entry of a dataset that is no topic.
+    pub fn outside_kafka(id: Option<Box<str>>, position: Position, state: State, at: Time) -> Entry {
+        Entry { id, position, in_kafka: None, state, at, key: None, value: None, removed_early: None }
+    }
+
     pub fn is_committed(&self) -> bool {
         self.state == State::Committed
     }

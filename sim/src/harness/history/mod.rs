@@ -5,6 +5,7 @@ pub(crate) mod baseline;
 mod check;
 pub(crate) mod conduct;
 pub(crate) mod coverage;
+pub(crate) mod facts;
 mod logs;
 mod run;
 pub(crate) mod system;

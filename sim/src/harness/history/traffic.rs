@@ -12,6 +12,7 @@ use kafka::share::AcknowledgeType;
 use kafka::time::Time;
 use simulator::observers::checkers::share::account::{Entry, Fate};
 use simulator::simulation::instances::InstanceId;
+use std::ops::Range;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -23,8 +24,8 @@ pub(crate) struct Followed {
     pub place: Option<Place>,
     /// The ids of other records whose writes are wanted too.
     pub others: Vec<Box<str>>,
-    /// The time from which all requests of the instances are counted, if they are wanted.
-    pub counted_since: Option<Time>,
+    /// The period in which all requests of the instances are counted, if they are wanted.
+    pub counted: Option<Range<Time>>,
 }
 
 /// Each list is in the order of time.
@@ -50,7 +51,7 @@ pub(crate) struct Tally {
     pub api: ApiKey,
     /// `None` if no response has reached the instance.
     pub result: Option<Result<(), ErrorCode>>,
-    /// The number of those that were sent from [`Followed::counted_since`] on.
+    /// The number of those that were sent in [`Followed::counted`].
     pub count: u64,
     /// When the last one was sent, and to which broker.
     pub last: (Time, Arc<str>),

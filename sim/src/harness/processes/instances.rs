@@ -4,12 +4,14 @@ use super::output::Lines;
 use super::program::{Launch, LogFile, Program};
 use crate::gateway::{Addresses, Gateway};
 use crate::harness::cluster::{Order, ServiceEvent};
-use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal};
+use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use kafka::time::{Micros, Time};
+use simulator::base::spec::EXPIRES_AFTER;
 use simulator::scenarios::problem::Problem;
 use simulator::simulation::instances::{Exit, InstanceId, MOST_INSTANCES};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 /// How often the logs are read for their length, if the host does not report what is printed.
 const OUTPUT_INTERVAL: Micros = Micros(50_000);
@@ -82,12 +84,27 @@ impl<'a> Instances<'a> {
                     instance.signal(signal, gateway.host);
                 }
             }
+            Order::LoseUnsynced => {
+                let lost = gateway.host.lose_unsynced(self.container_of(id), Survivors::Earliest);
+                lost.map_err(|error| Problem::new(format!("`power_off_instance` cannot hit {id}: {error}")))?;
+            }
         }
         Ok(())
     }
 
+    fn container_of(&self, id: InstanceId) -> Container {
+        let services = &self.program.expect("an instance has a command").system.services;
+        let position =
+            services.iter().position(|one| one.name == id.service).expect("an instance has a service");
+        Container {
+            number: position as u32 * u32::from(MOST_INSTANCES) + u32::from(id.number),
+            is_relayed: true,
+        }
+    }
+
     fn start(&mut self, id: InstanceId, gateway: &mut Gateway<'_>) -> Result<(), Problem> {
         let program = self.program.expect("a `service` step has a command");
+        let container = self.container_of(id);
         let instance = match self.all.get_mut(&id) {
             Some(instance) => instance,
             None => {
@@ -107,12 +124,15 @@ impl<'a> Instances<'a> {
         if let Process::Running(_) = instance.process {
             return Ok(());
         }
-        let mut services = (0..).zip(&program.system.services);
-        let (position, service) =
-            services.find(|(_, one)| one.name == id.service).expect("an instance has a service");
-        let directory = program.data().of_instance(id);
-        let directory =
-            directory.map_err(|error| Problem::new(format!("{id} cannot get a directory: {error}")))?;
+        let service = program.system.services.iter().find(|one| one.name == id.service);
+        let service = service.expect("an instance has a service");
+        let no_directory = |error| Problem::new(format!("{id} cannot get a directory: {error}"));
+        let directory = program.data().of_instance(id).map_err(no_directory)?;
+        let write_back = Duration::from_micros(EXPIRES_AFTER.0);
+        gateway
+            .host
+            .set_disk(container, &program.data().path().join(&directory), write_back)
+            .map_err(no_directory)?;
         let launch = Launch {
             script: &service.daemon.script,
             values: vec![
@@ -120,10 +140,7 @@ impl<'a> Instances<'a> {
                 ("{instance-dir}", program.seen_path(&directory, gateway.host)),
             ],
             addresses: &instance.addresses,
-            container: Container {
-                number: position * u32::from(MOST_INSTANCES) + u32::from(id.number),
-                is_relayed: true,
-            },
+            container,
             log: &LogFile {
                 instance: Some(id),
                 owner: id.to_string(),

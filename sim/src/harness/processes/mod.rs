@@ -9,7 +9,7 @@ mod program;
 mod script;
 mod supervision;
 
-pub(super) use directory::Template;
+pub(super) use directory::{RunDirectory, Template};
 pub(super) use instances::Instances;
 pub(super) use jobs::{Job, Jobs, Role};
 pub(crate) use output::PRINTS;

@@ -142,6 +142,12 @@ impl Supervision {
                 self.on_end(id, Some(down_for), now);
                 down_for
             }
+            InstanceFault::PowerOff { down_for } => {
+                self.signal(id, Signal::Kill);
+                self.decisions.push_back((id, Decision::Order(Order::LoseUnsynced)));
+                self.on_end(id, Some(down_for), now);
+                down_for
+            }
             InstanceFault::Stop { down_for } => {
                 self.terminate(id, Some(down_for), now);
                 down_for

@@ -12,6 +12,7 @@
 //! | `failure`, `why`, `shrink`, `lift` | `trial why` and `trial shrink` for a session |
 
 mod audit;
+pub(super) mod facts;
 pub(crate) mod failure;
 mod fault_spans;
 pub(crate) mod file;

@@ -45,16 +45,7 @@ fn append(log: &mut Log, dataset: Dataset, Item { ids, text }: Item, state: Stat
     let position = Position { lane: Lane::Whole(dataset), rank };
     let value = text.map(Bytes::from);
     for id in ids {
-        log.entries.push(Entry {
-            id,
-            position,
-            in_kafka: None,
-            state,
-            at,
-            key: None,
-            value: value.clone(),
-            removed_early: None,
-        });
+        log.entries.push(Entry { value: value.clone(), ..Entry::outside_kafka(id, position, state, at) });
     }
 }
 

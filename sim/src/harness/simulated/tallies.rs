@@ -6,6 +6,7 @@ use kafka::messages::{ApiKey, Response};
 use kafka::time::Time;
 use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// A request of a real client.
@@ -21,21 +22,24 @@ type Answer = Option<Result<(), ErrorCode>>;
 
 pub(super) struct Tallies {
     /// `None` if nothing is counted.
-    since: Option<Time>,
+    period: Option<Range<Time>>,
     all: BTreeMap<(InstanceId, ApiKey, Answer), Tally>,
 }
 
 impl Tallies {
-    pub fn new(since: Option<Time>) -> Tallies {
-        Tallies { since, all: BTreeMap::new() }
+    pub fn new(period: Option<Range<Time>>) -> Tallies {
+        Tallies { period, all: BTreeMap::new() }
     }
 
     pub fn add(&mut self, sent: Sent, result: Answer) {
-        let (Some(since), Some(instance)) = (self.since, sent.instance) else { return };
+        let (Some(period), Some(instance)) = (&self.period, sent.instance) else { return };
+        if sent.at >= period.end {
+            return;
+        }
         let last = (sent.at, sent.broker);
         let first = || Tally { instance, api: sent.api, result, count: 0, last: last.clone() };
         let tally = self.all.entry((instance, sent.api, result)).or_insert_with(first);
-        tally.count += u64::from(sent.at >= since);
+        tally.count += u64::from(sent.at >= period.start);
         if sent.at >= tally.last.0 {
             tally.last = last;
         }

@@ -39,7 +39,7 @@ pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic>
         has_fetched_beyond: false,
         groups: BTreeMap::new(),
         expected: BTreeMap::new(),
-        tallies: Tallies::new(followed.counted_since),
+        tallies: Tallies::new(followed.counted.clone()),
     };
     let end = journal.replay_observed(&mut |world, observed| collector.observe(world, observed)).ok()?;
     for request in collector.connections.into_values().flat_map(|connection| connection.unanswered) {

@@ -28,6 +28,7 @@ mod groups;
 pub(crate) mod log_cases;
 mod metadata_log;
 mod missing;
+mod nulls;
 mod observe;
 mod observe_quorum;
 mod observe_transactions;

@@ -31,7 +31,6 @@ use kafka::config::{ConfigKind, DefaultValue, Definition};
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::{RuleValue, Rules, quorum};
-use std::collections::BTreeSet;
 
 /// The differences between two releases. If `to` is older than `from`, they describe a downgrade.
 #[derive(Clone, Debug)]
@@ -79,12 +78,22 @@ pub struct Setting {
 const KINDS: [ConfigKind; 4] =
     [ConfigKind::Broker, ConfigKind::Topic, ConfigKind::Producer, ConfigKind::Consumer];
 
-/// Returns the comma-separated entries of a default value, sorted.
-fn entries(default: Option<DefaultValue>) -> Option<BTreeSet<&'static str>> {
-    match default? {
-        DefaultValue::Value(value) => Some(value.split(',').collect()),
-        DefaultValue::Null | DefaultValue::Required => Some(BTreeSet::new()),
+/// Returns the entries of a default value, without what is only notation: the brackets of a list, the order of a map,
+/// and whether an assignor is named by its class.
+fn meaning(name: &str, default: DefaultValue) -> Option<Vec<String>> {
+    let DefaultValue::Value(value) = default else { return None };
+    let entry = |text: &str| {
+        let text = text.trim_matches(['[', ']', '\'']);
+        match text.strip_prefix("org.apache.kafka.coordinator.group.assignor.") {
+            Some(class) => class.trim_end_matches("Assignor").to_lowercase(),
+            None => text.to_owned(),
+        }
+    };
+    let mut entries: Vec<String> = value.split(',').map(entry).collect();
+    if name.ends_with(".map") {
+        entries.sort();
     }
+    Some(entries)
 }
 
 impl Upgrade {
@@ -135,9 +144,9 @@ impl Upgrade {
         }
         let defaults = |(kind, definition): (ConfigKind, &'static Definition)| {
             let (before, after) = (definition.default_in(from), definition.default_in(to));
-            // The order of the entries matters in a list, such as `partition.assignment.strategy`, but not in a map.
-            let is_reordered = definition.name.ends_with(".map") && entries(before) == entries(after);
-            (before != after && !is_reordered).then_some(Setting {
+            let [old, new] = [before, after].map(|default| meaning(definition.name, default?));
+            let is_only_notation = old.is_some() && old == new;
+            (before != after && !is_only_notation).then_some(Setting {
                 kind,
                 name: definition.name,
                 before,

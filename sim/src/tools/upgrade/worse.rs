@@ -5,6 +5,7 @@
 
 use super::Features;
 use kafka::era::{Era, Release};
+use kafka::metadata::features;
 use simulator::observers::checkers::{PROPERTIES, PropertyKind};
 use simulator::scenarios::builtin;
 use simulator::scenarios::eras::{self, has_quorum};
@@ -36,6 +37,8 @@ pub(crate) struct Worse {
     pub changes_control_plane: bool,
     /// The features that the scenario uses.
     pub features: Features,
+    /// The KRaft features that the scenario needs to end worse, and that the user would have to raise.
+    pub needs: Vec<String>,
     loses_more: bool,
     violates_more: bool,
 }
@@ -80,7 +83,9 @@ pub(crate) fn worse_stories_for(
         &Jobs { count: all.len(), threads, at_most: None, stop: &stop },
         |index| {
             let worse = worse_story(all[index], from, to, None)?;
-            if unchanged.is_some() { worse_story(all[index], from, to, unchanged) } else { Some(worse) }
+            let Some(unchanged) = unchanged else { return Some(worse) };
+            let worse = worse_story(all[index], from, to, Some(unchanged))?;
+            Some(Worse { needs: needed_features(all[index], from, to, unchanged), ..worse })
         },
         |worse, _| {
             found.extend(worse);
@@ -90,6 +95,29 @@ pub(crate) fn worse_stories_for(
     found
         .sort_by_key(|worse| (Reverse((worse.loses_more, worse.violates_more)), worse.changes_control_plane));
     found
+}
+
+/// Returns the KRaft features that are higher in a new cluster of `to`, and without which a scenario is not worse.
+fn needed_features(
+    story: (&'static str, &str),
+    from: Release,
+    to: Release,
+    unchanged: &Unchanged,
+) -> Vec<String> {
+    let [before, after] = [from, to].map(|release| features::of_new_cluster(release, &Default::default()));
+    let mut needed = Vec::new();
+    for (name, level) in after.iter().filter(|(name, _)| &***name != "metadata.version") {
+        let old_level = before.get(name).copied().unwrap_or(0);
+        let mut features = unchanged.features.clone();
+        if old_level < *level
+            && features.add(name.to_string(), Setting(old_level.to_string())).is_ok()
+            && worse_story(story, from, to, Some(&Unchanged { clients: unchanged.clients, features }))
+                .is_none()
+        {
+            needed.push(name.to_string());
+        }
+    }
+    needed
 }
 
 /// Takes the name and the text of a built-in scenario, and returns how it ends if that is worse in `to` than in `from`.
@@ -147,6 +175,7 @@ fn worse_story(
         results: [judged(&before), judged(&after)],
         changes_control_plane: has_quorum(scenario, &before.era) != has_quorum(scenario, &after.era),
         features,
+        needs: Vec::new(),
         loses_more,
         violates_more,
     })
@@ -201,6 +230,15 @@ mod tests {
     fn the_data_loss_of_4_1_is_reported_from_a_release_that_its_scenario_does_not_list() {
         let [from, to] = ["3.7", "4.1"].map(|name| eras::read(name).unwrap().release);
         assert_eq!(worse_stories(from, to)[0].story, "quorum/empty-eligible-replica-elected");
+    }
+
+    #[test]
+    fn the_data_loss_of_4_1_needs_eligible_leader_replicas() {
+        let [from, to] = ["3.9", "4.4"].map(|name| eras::read(name).unwrap().release);
+        let story =
+            builtin::scenarios().find(|(name, _)| *name == "quorum/empty-eligible-replica-elected").unwrap();
+        let unchanged = Unchanged { clients: from, features: Table::default() };
+        assert_eq!(needed_features(story, from, to, &unchanged), ["eligible.leader.replicas.version"]);
     }
 
     #[test]

@@ -136,7 +136,12 @@ impl ViewModel<'_> {
                 let ranges = window.ranges.iter().map(|it| {
                     json!([it.first, it.last, it.state.name(), it.count, it.holder.as_ref().map(name)])
                 });
-                json!({ "start": window.start, "end": window.end, "records": Value::from_iter(ranges) })
+                json!({
+                    "start": window.start,
+                    "end": window.end,
+                    "limit": window.limit,
+                    "records": Value::from_iter(ranges),
+                })
             });
             all.entry((group, partition)).or_default().push(json!({ "node": node.0, "window": window }));
         }

@@ -33,8 +33,9 @@ fn an_admin_command_that_waits_delays_neither_faults_nor_other_admin_commands() 
             let waiting = threads.spawn(|| {
                 let steps = r#"[{"kill": "broker-2"}, {"delete_records": {"of": "alone-0", "before": 0}}]"#;
                 let (status, body) = server.post("/steps", steps);
-                // The request can reach the restarted broker before that is the leader again.
-                assert!(status == 200 || body.contains("NOT_LEADER_OR_FOLLOWER"), "{body}");
+                // The request can reach the restarted broker before that has its metadata, or is the leader again.
+                let too_early = ["UNKNOWN_TOPIC_OR_PARTITION", "NOT_LEADER_OR_FOLLOWER"];
+                assert!(status == 200 || too_early.iter().any(|error| body.contains(error)), "{body}");
             });
             let create = r#"{"create_topic": {"topic": "other", "assignment": [[0]]}}"#;
             server.steps(&format!(r#"[{}, {{"skip": "20s"}}, {create}]"#, until_down("broker-2")));

@@ -32,6 +32,13 @@ fn service() {
             None => pause(),
         }
     };
+    // This service notes on its disk what it has copied, and copies again what is missing there.
+    let mut notes = None;
+    if mode.starts_with("notes") {
+        let path = Path::new(&std::env::var("TRIAL_INSTANCE_DIR").unwrap()).join("copied");
+        let file = notes.insert(std::fs::File::options().create(true).append(true).open(path).unwrap());
+        position = file.metadata().unwrap().len() as i64;
+    }
     if mode == "jumps" && !is_first_process {
         position = client.end_offset("orders");
     }
@@ -53,6 +60,12 @@ fn service() {
             for offset in (position..end).filter(|offset| mode != "skips" || *offset != 3) {
                 let (error, _) = client.produce("invoices", -1, &format!("order-{offset}")).unwrap();
                 assert!(error == 0 || mode == "ignores-errors", "the invoice was refused with error {error}");
+            }
+            if let Some(file) = &mut notes {
+                std::io::Write::write_all(file, &vec![0; (end - position) as usize]).unwrap();
+                if mode == "notes-and-syncs" {
+                    file.sync_data().unwrap();
+                }
             }
             assert_eq!(client.commit("billing", "orders", end), 0);
             position = end;
@@ -309,4 +322,20 @@ fn bad_input_is_refused_before_anything_runs() {
         trial(folder.path(), "", &arguments.split(' ').collect::<Vec<_>>()).has(2, &[message]);
     }
     assert!(!folder.path().join("found").exists());
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_power_failure_loses_only_what_an_instance_has_not_synced() {
+    const POWER: &str = r#", {"power_off_instance": {"after": "OffsetCommit"}}"#;
+    const KILL: &str = r#", {"kill_instance": {"after": "OffsetCommit"}}"#;
+    together(&[
+        &|folder| tested(folder, ("notes", "exactly-once"), POWER, &[]).has(1, &["instance 1 LOSES POWER"]),
+        &|folder| tested(folder, ("notes", "exactly-once"), KILL, &[]).has(0, &[]),
+        &|folder| tested(folder, ("notes-and-syncs", "exactly-once"), POWER, &[]).has(0, &[]),
+        &|folder| {
+            tested(folder, ("notes", "exactly-once"), POWER, &["--clock", "real"])
+                .has(2, &["needs virtual time"])
+        },
+    ]);
 }

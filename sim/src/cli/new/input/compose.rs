@@ -8,6 +8,7 @@ use crate::cli::properties::{self, Property, last_of_each_name};
 use crate::cli::yaml::{self, Repeated, Yaml};
 use simulator::scenarios::limits::BROKERS;
 use simulator::scenarios::problem::Problem;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The longest chain of `extends`.
@@ -16,6 +17,14 @@ const MOST_EXTENDED: usize = 10;
 const TOOLS: [&str; 5] = ["kafka-topics", "kafka-console", "kafka-configs", "kafka-acls", "kafka-ready"];
 /// The scripts with which the images start a server.
 const STARTERS: [&str; 3] = ["kafka-server-start", "docker/run", "run.sh"];
+/// The files that Compose reads without being told, and those of which it merges the first that exists into them.
+const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+const OVERRIDE_FILES: [&str; 4] = [
+    "compose.override.yml",
+    "compose.override.yaml",
+    "docker-compose.override.yml",
+    "docker-compose.override.yaml",
+];
 
 /// How sure it is that a service is a Kafka server. Only the surest services of a file are taken.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,12 +37,26 @@ enum Evidence {
     Server,
 }
 
-/// A service, preceded by those that it extends.
+/// The definitions of a service, of which later ones take precedence: those that it extends, its own, and that of the
+/// override file.
 struct Service(Vec<Yaml>);
 
 /// Returns the path of a file that `value` names, which is relative to the file that has `value`.
 fn beside(value: &Yaml, name: &str) -> PathBuf {
     Path::new(&*value.place.file).with_file_name("").join(name)
+}
+
+/// Returns the override file that Compose merges into this file.
+pub(super) fn override_of(path: &Path) -> Option<PathBuf> {
+    let is_default = DEFAULT_FILES.iter().any(|name| path.file_name() == Some(name.as_ref()));
+    OVERRIDE_FILES.iter().map(|name| path.with_file_name(name)).find(|other| is_default && other.is_file())
+}
+
+/// Reads the override file beside a Compose file, if there is one.
+fn read_override(document: &Yaml, notes: &mut Notes) -> Result<Option<Yaml>, Problem> {
+    let Some(path) = override_of(Path::new(&*document.place.file)) else { return Ok(None) };
+    notes.add(format!("{} is merged into {}, as Compose does", path.display(), document.place.file));
+    Ok(yaml::parse(&*properties::source(&path, "Compose")?, Repeated::LastCounts)?.pop())
 }
 
 fn has_environment(value: &Yaml) -> bool {
@@ -65,11 +88,19 @@ impl Service {
     }
 
     fn at(&self, keys: &[&str]) -> Option<&Yaml> {
-        self.0.iter().rev().find_map(|service| service.at(keys))
+        self.definitions_of(keys[0]).iter().rev().find_map(|service| service.at(keys))
+    }
+
+    /// Returns the definitions that count for a key, which are those from the last that replaces it.
+    fn definitions_of(&self, key: &str) -> &[Yaml] {
+        let replaces = |service: &Yaml| {
+            service.replaces || service.entries().any(|(name, it)| name == key && it.replaces)
+        };
+        &self.0[self.0.iter().rposition(replaces).unwrap_or(0)..]
     }
 
     fn items<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a Yaml> {
-        self.0.iter().filter_map(move |service| service.get(key)).flat_map(Yaml::items)
+        self.definitions_of(key).iter().filter_map(move |service| service.get(key)).flat_map(Yaml::items)
     }
 
     /// Returns the service's `entrypoint` and `command` as one text.
@@ -97,6 +128,10 @@ impl Service {
             let in_map =
                 item.entries().map(|(name, it)| (name, (!it.is_null()).then(|| it.as_setting()), it));
             for (name, value, entry) in in_map.chain(in_list) {
+                if entry.replaces && entry.is_null() {
+                    all.retain(|earlier| earlier.name != name);
+                    continue;
+                }
                 // A variable without a value takes it from the shell that runs Compose.
                 let value = value.unwrap_or_else(|| format!("${{{name}}}"));
                 all.push(substituted(Property::new(name.trim(), &value, &entry.place), known, notes));
@@ -174,9 +209,20 @@ pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Pro
         notes.at(&include.place, "included files are not read; give each with --server-properties");
     }
     let known = dot_env(document)?;
-    let mut candidates = Vec::new();
+    let overrides = read_override(document, notes)?;
+    let mut merged = BTreeMap::new();
     for (name, own) in services {
-        let (service, mut own_notes) = (Service::of(own, document)?, Notes::default());
+        merged.insert(name, (own, Service::of(own, document)?));
+    }
+    if let Some(overrides) = &overrides {
+        for (name, own) in overrides.get("services").into_iter().flat_map(Yaml::entries) {
+            let (_, service) = merged.entry(name).or_insert((own, Service(Vec::new())));
+            service.0.extend(Service::of(own, overrides)?.0);
+        }
+    }
+    let mut candidates = Vec::new();
+    for (name, (own, service)) in merged {
+        let mut own_notes = Notes::default();
         let (variables, unread) = service.variables(&known, &mut own_notes);
         let named = service.at(&["image"]).map(|it| Property::new("image", &it.as_setting(), &it.place));
         let named = named.map(|image| substituted(image, &known, &mut own_notes));

@@ -6,7 +6,9 @@
 
 use crate::cli::new::notes::Notes;
 use crate::cli::properties::{Place, Property, last_of_each_name};
-use kafka::config::{ConfigKind, Definition};
+use kafka::config::{ConfigKind, Definition, is_missing_from};
+use kafka::era::{RELEASES, Release};
+use simulator::scenarios::eras;
 
 const PREFIX: &str = "KAFKA_";
 const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
@@ -56,8 +58,10 @@ const BITNAMI_RENAMED: [(&str, &str); 4] = [
 ];
 
 /// The settings that are 1 in Kafka's sample `server.properties`, unlike their defaults.
-const ONE_IN_THE_SAMPLE: [&str; 3] = [
+const ONE_IN_THE_SAMPLE: [&str; 5] = [
     "offsets.topic.replication.factor",
+    "share.coordinator.state.topic.replication.factor",
+    "share.coordinator.state.topic.min.isr",
     "transaction.state.log.replication.factor",
     "transaction.state.log.min.isr",
 ];
@@ -105,7 +109,14 @@ impl Image<'_> {
             _ => words.next(),
         }?;
         let mut numbers = version.split('.').map(|number| number.parse::<u16>().ok().map(u32::from));
-        let (major, minor) = (numbers.next()??, numbers.next()??);
+        let major = numbers.next()??;
+        let Some(minor) = numbers.next() else {
+            // A tag such as `2` follows the last release of its series.
+            let is_of_series =
+                |release: &&Release| !self.is_confluent() && release.line().starts_with(&format!("{major}."));
+            return RELEASES.iter().rfind(is_of_series).map(|release| release.line());
+        };
+        let minor = minor?;
         if !self.is_confluent() {
             return Some(version.to_owned());
         }
@@ -192,7 +203,7 @@ pub(super) fn settings(
     }
     let understood = used.iter().find(|it| Definition::find(ConfigKind::Broker, &it.name).is_some());
     if let Some(first) = understood.filter(|_| is_bitnami).map(|it| it.place.clone()) {
-        add_sample(&mut used, &first, notes);
+        add_sample(&mut used, image, &first, notes);
     }
     used
 }
@@ -208,14 +219,16 @@ pub(super) fn add_single_node(all: &mut Vec<Property>, image: Image<'_>, place: 
             all.insert(0, Property::new("group.initial.rebalance.delay.ms", "0", place));
         }
         *all = last_of_each_name(std::mem::take(all));
-        add_sample(all, place, notes);
+        add_sample(all, Some(image), place, notes);
     }
 }
 
 /// Adds the settings that an image has because it starts from Kafka's sample `server.properties`.
-fn add_sample(all: &mut Vec<Property>, place: &Place, notes: &mut Notes) {
+fn add_sample(all: &mut Vec<Property>, image: Option<Image<'_>>, place: &Place, notes: &mut Notes) {
+    let era = image.and_then(Image::release).and_then(|release| eras::read(&release).ok());
     for name in ONE_IN_THE_SAMPLE {
-        if all.iter().all(|property| property.name != name) {
+        let is_too_new = era.as_ref().is_some_and(|era| is_missing_from(ConfigKind::Broker, era, name));
+        if !is_too_new && all.iter().all(|property| property.name != name) {
             notes.list(
                 place,
                 "set to 1 by the image's own server.properties, since no variable sets them",
@@ -251,7 +264,7 @@ mod tests {
             ("wurstmeister/kafka:2.13-2.8.1", Some("2.8.1")),
             ("quay.io/strimzi/kafka:0.40.0-kafka-3.7.0", Some("3.7.0")),
             ("quay.io/debezium/kafka:2.5", None),
-            ("bitnami/kafka:3", None),
+            ("bitnami/kafka:3", Some("3.9")),
             ("apache/kafka", None),
             ("example/broker:2.0", None),
         ] {

@@ -86,7 +86,9 @@ impl Input {
     /// Reads the files of `--server-properties` and `--topics`.
     pub fn read(servers: &[PathBuf], topics: Option<&Path>, notes: &mut Notes) -> Result<Input, Problem> {
         let (mut input, mut resources) = (Input::default(), Vec::new());
-        for path in servers {
+        // An override file is read with its Compose file.
+        let overrides: Vec<PathBuf> = servers.iter().filter_map(|path| compose::override_of(path)).collect();
+        for path in servers.iter().filter(|path| !overrides.contains(path)) {
             let source = properties::source(path, "configuration")?;
             match is_yaml(&source) {
                 true => input.nodes.extend(read_yaml(&source, &mut resources, notes)?),

@@ -1,6 +1,8 @@
 //! The file of a group case: a group, its topics, and the steps that a real coordinator took.
 
 use super::play::Player;
+use super::records::sort_neighbours;
+use crate::tools::recording::nulls::without_nulls;
 use kafka::era::Era;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -176,16 +178,17 @@ impl GroupCase {
             let path = Path::default().key("steps").index(index);
             let begins_matching =
                 matches!(steps.get(index + 1), Some(Step { action: Action::RegexResolved {}, .. }));
-            let (answer, records) =
+            let (answer, mut records) =
                 player.play(&step.action, begins_matching).map_err(|what| invalid(&path, what))?;
+            let mut recorded: Vec<Value> =
+                step.records.iter().map(|record| player.names.with_topic_names(record)).collect();
+            sort_neighbours(&mut recorded);
+            sort_neighbours(&mut records);
             let both = [
                 ("answers", Value::from(step.answer.clone()), Value::from(answer)),
-                (
-                    "writes",
-                    step.records.iter().map(|record| player.names.with_topic_names(record)).collect(),
-                    records.into(),
-                ),
+                ("writes", recorded.into(), records.into()),
             ];
+            let both = both.map(|(verb, real, own)| (verb, without_nulls(real), without_nulls(own)));
             if let Some((verb, real, own)) = both.into_iter().find(|(_, real, own)| real != own) {
                 let (line, _) = source.line_and_column(place(&path).start);
                 let name = &source.name;

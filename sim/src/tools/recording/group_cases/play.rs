@@ -3,7 +3,8 @@
 use super::bench::{Bench, PRODUCER};
 use super::file::{Action, Case, ClassicGroup, ClassicJoin, Commit, Heartbeat, Sender};
 use super::names::{Names, partitions, topic};
-use super::records::{Records, USUAL_TIMEOUT, classic_assignment, without_nulls};
+use super::records::{Records, USUAL_TIMEOUT, classic_assignment};
+use crate::tools::recording::nulls::without_nulls;
 use bytes::Bytes;
 use kafka::consumer::assignor::Subscription;
 use kafka::consumer::protocol::{write_assignment, write_subscription};

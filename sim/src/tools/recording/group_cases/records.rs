@@ -1,6 +1,7 @@
 //! Converts the records of `__consumer_offsets` to the form in which a group case has them.
 
 use super::names::{Names, set_of};
+use crate::tools::recording::nulls::without_nulls;
 use bytes::Bytes;
 use kafka::consumer::protocol::read_assignment;
 use kafka::era::Era;
@@ -17,10 +18,15 @@ pub(super) const USUAL_TIMEOUT: i32 = 1_800_000;
 
 const WRITTEN: &str = "the coordinator writes valid records";
 
-/// Returns an object without its null values.
-pub(super) fn without_nulls(mut object: Value) -> Value {
-    object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
-    object
+/// Sorts neighbouring records of one kind by key, because Kafka writes them in hash order. The order of a tombstone and
+/// a value is not chance, and is kept.
+pub(super) fn sort_neighbours(records: &mut [Value]) {
+    let is_tombstone =
+        |record: &Value| record.as_array().and_then(|it| it.last()).is_some_and(Value::is_null);
+    let are_alike = |one: &Value, next: &Value| one[0] == next[0] && is_tombstone(one) == is_tombstone(next);
+    for run in records.chunk_by_mut(are_alike).filter(|run| run[0].get(2).is_some()) {
+        run.sort_by_key(|record| (record[1].to_string(), record[2].as_i64()));
+    }
 }
 
 /// Returns the assignment of a classic member in the form of a case.
@@ -36,7 +42,7 @@ pub(super) struct Records {
 }
 
 impl Records {
-    /// Converts batches. Kafka writes neighbouring records of one kind in hash order, so they are sorted by key.
+    /// Converts batches to the records of a case.
     pub fn convert(&mut self, batches: &[RecordBatch], names: &Names, era: &Era) -> Vec<Value> {
         let mut all = Vec::new();
         for batch in batches {
@@ -66,9 +72,6 @@ impl Records {
                     }
                 });
             }
-        }
-        for run in all.chunk_by_mut(|one, next| one[0] == next[0]).filter(|run| run[0].get(2).is_some()) {
-            run.sort_by_key(|record| (record[1].to_string(), record[2].as_i64()));
         }
         all
     }

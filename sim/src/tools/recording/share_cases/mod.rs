@@ -6,6 +6,7 @@
 
 mod bench;
 
+use super::nulls::without_nulls;
 use bench::Bench;
 use kafka::messages::ApiKey;
 use serde::Deserialize;
@@ -154,8 +155,9 @@ impl ShareCase {
                 ("written", json!(step.written)),
                 ("start", json!(step.start)),
             ];
+            let recorded = recorded.map(|(key, value)| (key, without_nulls(value)));
             if let Some(((key, recorded), own)) =
-                recorded.into_iter().zip(own).find(|((_, recorded), own)| recorded != own)
+                recorded.into_iter().zip(own.map(without_nulls)).find(|((_, recorded), own)| recorded != own)
             {
                 return Ok((
                     format!(

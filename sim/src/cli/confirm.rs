@@ -1,0 +1,339 @@
+//! `trial confirm`: reads the options, runs each scenario on both sides, and prints the comparison.
+
+use super::args::Format;
+use super::options::{Overrides, Which, Workers};
+use super::out::Out;
+use super::run::files_of;
+use super::{Outcome, interrupt, jobs};
+use crate::harness::confirm::{Build, Case, Installation, RealRun, Row, prepare};
+use clap::Args;
+use kafka::era::Era;
+use serde_json::{Value, json};
+use simulator::observers::trace::layout::{abbreviated, harmless, table};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{first_era, seed_of};
+use simulator::scenarios::{eras, parse};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+
+/// The directory in which `--keep` saves each run.
+const KEPT: &str = "found";
+
+/// The most characters of a cell in the table. JSON has all.
+const LONGEST_CELL: usize = 400;
+
+/// Play scenarios on real Kafka.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial confirm --check truncation/high-watermark    say whether real Kafka can play the scenario
+
+Without --check, the command needs Linux, the JDK of Java 17, and Maven or --kafka. It keeps each release in \
+~/.cache/trial, or below XDG_CACHE_HOME. --rule changes only Trial's side.
+Exit codes: 0 confirmed, 1 the results differ or a step was not reached, 2 a scenario cannot be run.")]
+pub struct Confirm {
+    /// Scenario files, directories of them, or names of built-in stories.
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    #[command(flatten)]
+    which: Which,
+    #[command(flatten)]
+    overrides: Overrides,
+    /// Only check that each step and setting has a real counterpart. This needs no Java.
+    #[arg(long, conflicts_with_all = ["twice", "keep"])]
+    check: bool,
+    /// Run real Kafka twice, and fail unless both runs have the same hash.
+    #[arg(long)]
+    twice: bool,
+    /// Use this distribution or build of Kafka, and not the one from Maven. Its version is the default for --era.
+    #[arg(long, value_name = "DIRECTORY")]
+    kafka: Option<PathBuf>,
+    /// Save the logs and the data of all nodes, and a list of all messages, in a new directory below `found`.
+    #[arg(long)]
+    keep: bool,
+    /// The output format. JSON has one object for each file.
+    #[arg(long, default_value = "text")]
+    format: Format,
+    #[command(flatten)]
+    workers: Workers,
+}
+
+/// The result of one scenario.
+struct Confirmation {
+    /// The name of the installation.
+    kafka: String,
+    real: RealRun,
+    rows: Vec<Row>,
+    /// Whether a second run had the same hash.
+    repeats: Option<bool>,
+    kept: Option<PathBuf>,
+}
+
+pub fn confirm(arguments: &Confirm, out: &mut Out) -> Result<Outcome, Problem> {
+    let build = arguments.kafka.as_deref().map(Build::find).transpose()?;
+    let asked = asked_era(arguments, build.as_ref(), out)?;
+    let files = files_of(&arguments.files, "scenario")?;
+    let mut tally = Tally { format: arguments.format, files: files.len(), passed: 0, problems: Vec::new() };
+    let mut cases = Vec::new();
+    for file in &files {
+        match read_case(file, asked.as_ref(), arguments) {
+            Ok(case) => cases.push(case),
+            Err(problem) => tally.add_problem(&file.to_string_lossy(), problem, out),
+        }
+    }
+    if arguments.check {
+        for case in &cases {
+            tally.passed += 1;
+            out.line(&match arguments.format {
+                Format::Text => format!("{}: can be played on Kafka {}", name_of(case), case.era.release),
+                Format::Json => json_of_case(case).to_string(),
+            });
+        }
+        return tally.finish("can be played", out);
+    }
+
+    let stop = interrupt::flag()?;
+    let is_cancelled = || stop.load(Ordering::Relaxed);
+    let mut installations = BTreeMap::new();
+    for case in &cases {
+        if let Entry::Vacant(entry) = installations.entry(case.era.release) {
+            let prepared = prepare(
+                case.era.release,
+                build.as_ref(),
+                &|line| out.error(&format!("{line}\n")),
+                &is_cancelled,
+            );
+            if is_cancelled() {
+                return Ok(Outcome::Interrupted);
+            }
+            entry.insert(prepared?);
+        }
+    }
+    let mut has_differed = false;
+    let run = |index: usize| {
+        let case = &cases[index];
+        (case, run_case(case, &installations[&case.era.release], arguments, &is_cancelled))
+    };
+    jobs::in_order_on(arguments.workers.jobs, cases.len(), run, |(case, result)| {
+        match result {
+            Err(_) if is_cancelled() => return false,
+            Err(problem) => tally.add_problem(name_of(case), problem, out),
+            Ok(confirmation) => {
+                has_differed |= confirmation.objection(case).is_some();
+                tally.add(case, &confirmation, out);
+            }
+        }
+        true
+    });
+    if is_cancelled() && !has_differed {
+        return Ok(Outcome::Interrupted);
+    }
+    tally.finish("are confirmed", out)
+}
+
+fn asked_era(arguments: &Confirm, build: Option<&Build>, out: &Out) -> Result<Option<Era>, Problem> {
+    let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
+    let Some(Build { version, .. }) = build else { return Ok(asked) };
+    match (asked, eras::read(version)) {
+        (None, own) => own
+            .map(Some)
+            .map_err(|problem| problem.help("--era says which release the build is compared with")),
+        (Some(asked), Ok(own)) if asked.release.line() != own.release.line() => {
+            Err(Problem::new(format!("--kafka has Kafka {version}, but --era is {asked}"))
+                .help("remove --era"))
+        }
+        (Some(asked), _) => {
+            if asked.release.to_string() != *version {
+                out.error(&format!("note: real Kafka is {version}, and Trial behaves as {asked}\n"));
+            }
+            Ok(Some(asked))
+        }
+    }
+}
+
+fn read_case(file: &Path, asked: Option<&Era>, arguments: &Confirm) -> Result<Case, Problem> {
+    let ready = parse::read(file, asked, &arguments.overrides.rule)?;
+    let era = first_era(&ready).clone();
+    let seed = seed_of(&ready, arguments.which.seed);
+    Case::new(ready, era, seed)
+}
+
+fn name_of(case: &Case) -> &str {
+    &case.ready.parsed.source.name
+}
+
+fn run_case(
+    case: &Case,
+    installation: &Installation,
+    arguments: &Confirm,
+    is_cancelled: &dyn Fn() -> bool,
+) -> Result<Confirmation, Problem> {
+    let mut kept = None;
+    if arguments.keep {
+        kept = Some(
+            new_directory(case)
+                .map_err(|error| Problem::new(format!("`{KEPT}` cannot be written: {error}")))?,
+        );
+    }
+    let real = case.run(installation, kept.as_deref(), is_cancelled).map_err(|problem| match &kept {
+        Some(kept) => problem.help(format!("the logs of {} are in {}", name_of(case), kept.display())),
+        None => problem.help(format!("--keep saves the logs of {}", name_of(case))),
+    })?;
+    let mut repeats = None;
+    if arguments.twice {
+        repeats = Some(case.run(installation, None, is_cancelled)?.facts.hash == real.facts.hash);
+    }
+    Ok(Confirmation { kafka: installation.name.clone(), rows: case.compare(&real), real, repeats, kept })
+}
+
+/// Creates the directory for `--keep`, and never uses an existing one.
+fn new_directory(case: &Case) -> io::Result<PathBuf> {
+    std::fs::create_dir_all(KEPT)?;
+    let stem = Path::new(name_of(case)).file_stem().unwrap_or_default().to_string_lossy();
+    let mut number = 1;
+    loop {
+        let directory = Path::new(KEPT).join(format!("{stem}-kafka-{}-{number}", case.era.release));
+        match std::fs::create_dir(&directory) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            result => return result.map(|()| directory),
+        }
+    }
+}
+
+fn json_of_case(case: &Case) -> Value {
+    json!({
+        "version": env!("CARGO_PKG_VERSION"),
+        "scenario": name_of(case),
+        "runnable": true,
+        "era": case.era.release.to_string(),
+        "seed": case.seed,
+    })
+}
+
+impl Confirmation {
+    /// Returns why the scenario is not confirmed.
+    fn objection(&self, case: &Case) -> Option<String> {
+        let differing =
+            Vec::from_iter(self.rows.iter().filter(|row| row.agrees == Some(false)).map(|row| &*row.subject));
+        let sides = [("in Trial", case.simulated()), ("on real Kafka", &self.real.facts)];
+        let unmet = sides
+            .iter()
+            .filter_map(|(side, facts)| Some(format!("NOT REACHED {side}: {}", facts.not_reached.as_ref()?)));
+        let unmet = Vec::from_iter(unmet);
+        if !unmet.is_empty() {
+            Some(unmet.join("\n"))
+        } else if !differing.is_empty() {
+            Some(format!("DIFFERS: {}", differing.join(", ")))
+        } else if self.repeats == Some(false) {
+            Some(
+                "NOT REPEATABLE: the results agree, but a second run of real Kafka had another hash"
+                    .to_owned(),
+            )
+        } else if self.real.conditions_met == 0 && self.rows.iter().all(|row| row.agrees.is_none()) {
+            Some("NOT JUDGED: the scenario has no record, assignment or condition to compare".to_owned())
+        } else {
+            None
+        }
+    }
+
+    fn text(&self, case: &Case) -> String {
+        let mut rows = vec![vec![String::new(), "Trial".to_owned(), format!("Kafka {}", self.kafka)]];
+        for row in &self.rows {
+            let mark = if row.agrees == Some(false) { "DIFFERS" } else { "" };
+            rows.push(
+                [&*row.subject, &row.trial, &row.kafka, mark]
+                    .map(|cell| abbreviated(cell, LONGEST_CELL).into_owned())
+                    .into(),
+            );
+        }
+        let mut text = table(&rows, &[2, 1]);
+        for limit in case.limits(&self.real) {
+            text += &format!("note: {limit}\n");
+        }
+        if let Some(kept) = &self.kept {
+            text += &format!("the logs and data are in {}\n", kept.display());
+        }
+        let repetition = match (self.repeats, self.real.doubts.first()) {
+            (Some(false), _) => "the real run does not repeat".to_owned(),
+            (Some(true), _) => {
+                format!("repeats exactly with --seed {}, as a second run has shown", case.seed)
+            }
+            (None, Some(doubt)) => format!("may not repeat: {doubt}"),
+            (None, None) => format!("repeats exactly with --seed {}", case.seed),
+        };
+        match self.objection(case) {
+            None => format!("{text}CONFIRMED; {repetition}\n"),
+            Some(objection) => format!("{text}{objection}\n{repetition}\n"),
+        }
+    }
+
+    fn json(&self, case: &Case) -> Value {
+        let objection = self.objection(case);
+        let mut object = json_of_case(case);
+        object["kafka"] = self.kafka.as_str().into();
+        object["confirmed"] = objection.is_none().into();
+        object["reason"] = objection.into();
+        object["hash"] = format!("{:016x}", self.real.facts.hash).into();
+        object["repeats"] = self.repeats.into();
+        object["rows"] = json!(self.rows);
+        object["conditions_met"] = self.real.conditions_met.into();
+        object["notes"] = [case.limits(&self.real), self.real.doubts.clone()].concat().into();
+        object["kept"] = self.kept.as_ref().map(|kept| kept.to_string_lossy()).into();
+        object
+    }
+}
+
+/// Prints the result of each file, and counts them.
+struct Tally {
+    format: Format,
+    files: usize,
+    passed: usize,
+    problems: Vec<Problem>,
+}
+
+impl Tally {
+    fn add(&mut self, case: &Case, confirmation: &Confirmation, out: &mut Out) {
+        self.passed += usize::from(confirmation.objection(case).is_none());
+        match self.format {
+            Format::Json => out.line(&confirmation.json(case).to_string()),
+            Format::Text if self.files == 1 => out.text(&confirmation.text(case)),
+            Format::Text => out.line(&format!("{}\n{}", harmless(name_of(case)), confirmation.text(case))),
+        }
+    }
+
+    fn add_problem(&mut self, file: &str, problem: Problem, out: &mut Out) {
+        if self.format == Format::Json {
+            let object = json!({
+                "version": env!("CARGO_PKG_VERSION"),
+                "scenario": file,
+                "runnable": false,
+                "confirmed": false,
+                "reason": problem.what,
+                "hash": null,
+            });
+            out.line(&object.to_string());
+        }
+        // The problem of a single file is the error of the command.
+        if self.files > 1 {
+            out.error(&problem.render(out.color_errors()));
+        }
+        self.problems.push(problem);
+    }
+
+    fn finish(mut self, passing: &str, out: &mut Out) -> Result<Outcome, Problem> {
+        if self.files > 1 && self.format == Format::Text {
+            out.line(&format!("{} of {} scenarios {passing}", self.passed, self.files));
+        }
+        match self.problems.len() {
+            0 if self.passed == self.files => Ok(Outcome::AsExpected),
+            0 => Ok(Outcome::Differs),
+            _ if self.files == 1 => Err(self.problems.remove(0)),
+            count => Err(Problem::new(format!(
+                "{count} of {} scenarios cannot be played on real Kafka",
+                self.files
+            ))),
+        }
+    }
+}

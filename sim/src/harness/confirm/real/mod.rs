@@ -1,0 +1,18 @@
+//! A running cluster of real Kafka, and what can be observed of it from outside.
+//!
+//! `cluster` owns the processes, and `network` carries their messages. The state of the cluster comes from four
+//! sources: the reports of the drivers (`clients`), the files (`log_files`, `metadata`), relayed messages
+//! (`exchanges`), and requests that change nothing (`probes`).
+
+pub(super) mod clients;
+pub(super) mod cluster;
+mod exchanges;
+pub(super) mod log_files;
+pub(super) mod metadata;
+pub(super) mod network;
+#[cfg(test)]
+mod network_tests;
+pub(super) mod probes;
+mod quorum_log;
+pub(super) mod shares;
+mod zookeeper_log;

@@ -1,0 +1,165 @@
+//! Trial's side of `trial confirm`: runs a scenario, and collects what the real run is compared with.
+
+use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
+use kafka::command::Delivery;
+use kafka::consumer::membership::RebalanceEvent;
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::time::Time;
+use simulator::observers::checkers::audit::AuditedRecord;
+use simulator::observers::checkers::ledger::Outcome;
+use simulator::observers::checkers::share::account::Fate;
+use simulator::scenarios::observe::ClusterView;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, run_watched};
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The replicas with which each partition was created, once for each time.
+pub(crate) type Placements = BTreeMap<TopicPartition, VecDeque<Vec<i32>>>;
+
+#[derive(Default)]
+pub(crate) struct Simulation {
+    pub facts: Facts,
+    /// Kafka places replicas and elects its first controller at random, so the real run takes both from here.
+    pub placements: Placements,
+    pub first_controller: Option<String>,
+    /// The places of the steps that have had no effect.
+    pub without_effect: Vec<String>,
+    existing: BTreeSet<TopicPartition>,
+    assignments_version: u64,
+}
+
+impl Simulation {
+    /// The run ends early once it has passed the time `limit`.
+    ///
+    /// # Errors
+    /// If a step cannot be executed.
+    pub fn run(ready: &ValidScenario, era: &Era, seed: u64, limit: Time) -> Result<Simulation, Problem> {
+        let mut simulation = Simulation::default();
+        let mut on_event = |world: &World| {
+            simulation.note_placements(world);
+            simulation.note_deliveries(world);
+            world.now() <= limit
+        };
+        let result = run_watched(ready, era, seed, false, &mut on_event)?;
+        simulation.add_sends(&ready.scenario().steps, &result);
+        simulation.add_final_state(&result);
+        if result.in_vain {
+            simulation.without_effect.extend(result.not_reached.into_iter().map(|step| step.place));
+        } else {
+            simulation.facts.not_reached = result.unmet;
+        }
+        simulation.facts.violated = result.verdict.violates;
+        Ok(simulation)
+    }
+
+    fn note_placements(&mut self, world: &World) {
+        if self.first_controller.is_none() {
+            self.first_controller =
+                world.nodes.active_controller().map(|(node, _)| world.nodes.name(node).to_owned());
+        }
+        let metadata = world.nodes.control_plane();
+        // With ZooKeeper, a partition gets its state after its assignment.
+        let version = metadata.assignments_version() + metadata.partition_states_version();
+        if std::mem::replace(&mut self.assignments_version, version) == version {
+            return;
+        }
+        let existing = BTreeSet::from_iter(metadata.partitions());
+        for partition in existing.difference(&self.existing) {
+            let replicas = metadata.assignment(*partition).iter().map(|broker| broker.0).collect();
+            self.placements.entry(*partition).or_default().push_back(replicas);
+        }
+        self.existing = existing;
+    }
+
+    fn note_deliveries(&mut self, world: &World) {
+        for (node, delivery) in world.deliveries() {
+            let name = || world.nodes.name(*node).to_owned();
+            match delivery {
+                Delivery::Polled { partition, batches, from, position, .. } => {
+                    let reads = &mut self.facts.consumers.entry(name()).or_default().reads;
+                    for record in LogRecord::all_of(batches) {
+                        if (*from..*position).contains(&record.offset) && !record.is_marker() {
+                            let name = record.name().map(str::to_owned);
+                            reads.push(Read { partition: *partition, offset: record.offset.0, name });
+                        }
+                    }
+                }
+                Delivery::Rebalanced(RebalanceEvent::Assigned(_)) => {
+                    self.facts.consumers.entry(name()).or_default().assigned_at = Some(world.now());
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn add_sends(&mut self, steps: &[Step], result: &RunResult) {
+        let values = named_values(steps);
+        let positions = BTreeMap::from_iter(
+            values.iter().enumerate().map(|(position, value)| (value.as_str(), position)),
+        );
+        // The audit knows a batch by its first value. The others follow that value in the scenario.
+        let add = |tally: &mut Tally, record: &AuditedRecord| match positions.get(&*record.name) {
+            Some(first) => tally.named.extend(values[*first..].iter().take(record.count as usize).cloned()),
+            None => tally.generated += record.count,
+        };
+        for record in result.audit.records.all() {
+            match record.result.outcome() {
+                Outcome::Acked(..) => add(&mut self.facts.acknowledged, &record),
+                Outcome::Failed(..) => add(&mut self.facts.failed, &record),
+                Outcome::Open => {}
+            }
+        }
+        for (record, _) in result.audit.losses() {
+            add(&mut self.facts.lost, record);
+        }
+        self.facts.longest_wait = result.longest_wait.map(|(_, wait)| wait);
+    }
+
+    fn add_final_state(&mut self, result: &RunResult) {
+        let view = ClusterView(&result.world);
+        let nodes = &result.world.nodes;
+        self.facts.hash = result.hash;
+        self.facts.ended = result.ended;
+        for (name, consumed) in &mut self.facts.consumers {
+            consumed.owned = view.owned(nodes.find(name).expect("a consumer is a node")).to_vec();
+        }
+        for partition in nodes.control_plane().partitions() {
+            if kafka::coordinator::is_internal(partition.topic.name()) {
+                continue;
+            }
+            let mut logs =
+                FinalLogs { leader: view.leader(partition).map(|id| view.name(id)), ..FinalLogs::default() };
+            logs.isr = view
+                .state(partition)
+                .iter()
+                .flat_map(|(state, _)| &state.isr)
+                .map(|broker| broker.0)
+                .collect();
+            for node in view.assigned(partition).iter().filter_map(|broker| nodes.broker_node(*broker)) {
+                let records = LogRecord::all_of(&view.batches_on_disk(node, partition));
+                logs.replicas.insert(nodes.name(node).to_owned(), records);
+            }
+            self.facts.partitions.insert(partition, logs);
+        }
+        for account in &result.audit.shares {
+            let counts = Fate::ALL.map(|fate| (fate, account.count(|entry| entry.fate == fate)));
+            self.facts.shares.insert((account.group.to_string(), account.partition), counts.into());
+        }
+    }
+}
+
+fn named_values(steps: &[Step]) -> Vec<String> {
+    let mut values = Vec::new();
+    for step in steps {
+        match step.bare() {
+            Step::Produce(produce) => values.extend(produce.named().cloned()),
+            Step::When(when) => values.extend(named_values(&when.steps)),
+            _ => {}
+        }
+    }
+    values
+}

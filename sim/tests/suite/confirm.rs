@@ -1,0 +1,107 @@
+//! Tests `trial confirm` from outside. The tests that run real Kafka need Java and Maven, so only `.ci/long` runs them.
+
+use crate::pages;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::process::Command;
+
+/// Returns the exit code, and both streams. Without `has_tools`, the command finds neither Java nor Maven.
+fn confirm(arguments: &[&str], has_tools: bool) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    if !has_tools {
+        command.env("PATH", "").env_remove("JAVA_HOME");
+    }
+    let output = command.arg("confirm").args(arguments).output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("own.json");
+    for (settings, step, expected) in [
+        ("", r#"{"fence": "broker-0"}"#, "the step `fence`"),
+        ("", r#"{"when": {"alive": "broker-0", "do": [{"age": "1d"}]}}"#, "the step `age`"),
+        ("", r#"{"run_until": {"not": {"quiet": "1s"}}}"#, "the condition `quiet`"),
+        (
+            "",
+            r#"{"disk": {"at": "broker-0", "fault": {"lose": "t-0/../../../other"}}}"#,
+            "t-0/../../../other",
+        ),
+        (r#""metric.reporters": "com.example.Reporter""#, r#"{"run_for": "1s"}"#, "`metric.reporters`"),
+        ("", r#"{"run_for": "2h"}"#, "lasts too long"),
+    ] {
+        let text = format!(
+            r#"{{"title": "A test", "cluster": {{"brokers": 1, "controllers": 1, "settings": {{{settings}}},
+                "topics": {{"t": {{"partitions": 1}}}}}},
+                "steps": [{step}, {{"run_for": "1s"}}], "verdicts": {{"4.4": "holds"}}}}"#
+        );
+        std::fs::write(&file, text).unwrap();
+        let (code, output) = confirm(&[file.to_str().unwrap()], false);
+        assert!(code == 2 && output.contains(expected) && output.contains("real Kafka"), "{output}");
+    }
+}
+
+#[test]
+fn a_check_has_one_object_for_each_file() {
+    let (code, output) =
+        confirm(&["--check", "--format", "json", "load/zero-copy", "election/unclean"], false);
+    let objects = output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    assert_eq!(Vec::from_iter(objects.map(|object| object["runnable"].clone())), [false, true], "{output}");
+    assert_eq!(code, 2);
+    assert_eq!(confirm(&["--check", "groups/cooperative-livelock"], false).0, 0);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_missing_tool_gets_one_line() {
+    let (code, output) = confirm(&["election/unclean"], false);
+    assert!(
+        code == 2 && output.contains("apt install openjdk-17") && output.trim().lines().count() == 1,
+        "{output}"
+    );
+}
+
+#[test]
+#[ignore = "needs Java 17 and Maven"]
+fn real_kafka_confirms_three_stories_and_repeats() {
+    for arguments in [
+        &["election/unclean", "--era", "0.10.2", "--twice"][..],
+        &["truncation/high-watermark", "--era", "4.4"],
+        &["groups/cooperative-livelock", "--era", "2.5.0"],
+    ] {
+        let (code, output) = confirm(arguments, true);
+        assert!(code == 0 && output.contains("CONFIRMED; repeats exactly"), "{output}");
+    }
+}
+
+#[test]
+#[ignore = "needs Java 17 and Maven"]
+fn real_kafka_contradicts_a_wrong_rule() {
+    let arguments = ["truncation/high-watermark", "--era", "4.4", "--rule", "truncation=to-high-watermark"];
+    let (code, output) = confirm(&arguments, true);
+    assert!(code == 1 && output.contains("DIFFERS: lost"), "{output}");
+}
+
+/// `sim/vectors/confirmed/README.md` says how a result is added.
+#[test]
+fn the_page_of_confirmed_stories_is_current() {
+    let mut results = BTreeMap::new();
+    for line in pages::read("sim/vectors/confirmed/results.jsonl").lines() {
+        let result: Value = serde_json::from_str(line).unwrap();
+        let text = |key: &str| result[key].as_str().map(str::to_owned);
+        let verdict = text("reason").map_or("confirmed".to_owned(), |reason| reason.replace("\n  ", "; "));
+        results.insert([text("scenario").unwrap(), text("era").unwrap()], verdict);
+    }
+    let confirmed = results.values().filter(|verdict| *verdict == "confirmed").count();
+    let mut page = format!(
+        "# Stories on real Kafka\n\n[`trial confirm`](../topics/confirm.md) has confirmed {confirmed} of these {} runs. \
+         Other stories have not been run.\n\n| story | release | result |\n|---|---|---|\n",
+        results.len()
+    );
+    for ([file, release], verdict) in results {
+        let name = file.trim_start_matches("scenarios/").trim_end_matches(".json");
+        page += &format!("| [{name}](../../{file}) | {release} | {verdict} |\n");
+    }
+    pages::whole("docs/reference/confirmed.md", &page, "suite page").unwrap();
+}
