@@ -3,7 +3,7 @@
 import { after } from "./run.js";
 import { few, h } from "./dom.js";
 import { progressOfReaders } from "./readers.js";
-import { currentLeader, lacking } from "./records.js";
+import { copiesOf, currentLeader, isAbortedByApplication, lacking } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 
@@ -26,6 +26,23 @@ export function wasElectedOutsideIsr(partition, leader, event) {
   return before.isr.length > 0 || lacking(partition, leader, event).length > 0;
 }
 
+/**
+ * Describes the aborted batches of a partition that consumers with read_committed have read.
+ * @param {import("./run.js").Run} run
+ * @param {import("./run.js").Partition} partition
+ * @param {number} event
+ */
+function abortedReads(run, partition, event) {
+  const copies = partition.replicas.flatMap((replica) => copiesOf(partition, replica));
+  const aborted = copies.filter(({ batch }) => isAbortedByApplication(run, batch, event));
+  return run.trace.consumers.filter((consumer) => consumer.reads_committed).flatMap(({ node }) => {
+    const read = aborted.filter(({ batch }) => batch?.reads.some(([at, reader]) => at <= event && reader === node));
+    if (read.length === 0) return [];
+    const names = few([...new Set(read.map(({ name }) => name))]);
+    return [`${partition.name}: ${run.name(node)} (read_committed) has read ${names}, which the application aborted.`];
+  });
+}
+
 /** @param {ViewContext} context */
 export function alerts({ run, event, draws, partition: selected }) {
   /** @type {string[][]} */
@@ -42,6 +59,7 @@ export function alerts({ run, event, draws, partition: selected }) {
     const skipped = batches.filter(({ state }) => state === "skipped").map(({ copy }) => copy.name);
     return skipped.length > 0 ? [`${selected?.name}: ${name} has skipped ${few(skipped, 5)}.`] : [];
   });
-  const lines = [...losses.slice(0, ALERTS), ...skips.slice(0, ALERTS), losses.length > ALERTS && `The leaders of ${losses.length - ALERTS} more partitions lack acknowledged records.`, leaderless.length > 0 && `No running leader: ${few(leaderless)}.`, deposed.length > 0 && `No leader in the cluster metadata: ${few(deposed)}.`];
+  const reads = selected ? abortedReads(run, selected, event) : [];
+  const lines = [...reads.slice(0, ALERTS), ...losses.slice(0, ALERTS), ...skips.slice(0, ALERTS), losses.length > ALERTS && `The leaders of ${losses.length - ALERTS} more partitions lack acknowledged records.`, leaderless.length > 0 && `No running leader: ${few(leaderless)}.`, deposed.length > 0 && `No leader in the cluster metadata: ${few(deposed)}.`];
   return lines.map((line) => line && h("p", { class: "alert" }, line));
 }

@@ -47,7 +47,7 @@ export function beside(context, other, micros) {
   const event = other.eventAt(micros);
   const since = micros > run.ends ? event : other.eventAt(run.times[context.since]);
   const there = { ...context, run: other, event, micros: Math.min(micros, other.ends), since, record: undefined };
-  const storyLine = other.trace.story.filter((line) => line.node !== undefined && line.event <= event).pop();
+  const storyLine = other.trace.story.filter((line) => (line.node !== undefined || line.kind === "violated") && line.event <= event).pop();
   const partition = other.trace.partitions.find(({ name }) => name === context.partition?.name);
   const when = micros > run.ends ? ` after the end of the run of ${called(run, other)}` : micros > other.ends ? " has ended" : " at the same time";
   return h(
@@ -55,7 +55,7 @@ export function beside(context, other, micros) {
     { class: "beside" },
     h("h2", {}, `Second run: ${called(other, run)}`, h("small", {}, when)),
     h("div", { class: "status" }, ...alerts({ ...there, partition }), ...countdowns(there)),
-    storyLine && h("p", {}, h("span", { class: "time" }, `${Math.floor(storyLine.time)} `), h("b", {}, `${storyLine.who} `), storyLine.text),
+    storyLine && h("p", {}, h("span", { class: "time" }, `${Math.floor(storyLine.time)} `), h("b", {}, `${storyLine.who ?? "VIOLATED"} `), storyLine.text),
     partition && replicas(there, partition),
   );
 }

@@ -32,8 +32,10 @@ export function keyMoment(run, rows) {
     const row = rows.find(({ storyLine }) => storyLine?.kind === "violated");
     return row && { row, event: row.event, micros: run.times[row.event] };
   }
-  const event = run.eventAt(point.time_us);
-  const remark = rows.filter(isRemark)[point.remarks - 1];
+  const remarks = rows.filter(isRemark);
+  const remark = remarks[point.remarks - 1];
+  // The steps after the next remark can run at the same simulated time, and undo what the point shows.
+  const event = Math.min(run.eventAt(point.time_us), remarks[point.remarks]?.event ?? Infinity);
   const facts = rows.filter((row) => row.event <= event && row.micros === undefined && row.storyLine?.node !== undefined);
   const row = [rows[0], remark, facts.at(-1)].filter((one) => one !== undefined).sort((one, other) => rows.indexOf(other) - rows.indexOf(one))[0];
   return { row, event: Math.max(event, row.event), micros: Math.max(point.time_us, run.times[row.event]) };

@@ -2,7 +2,7 @@
 
 import { after } from "./run.js";
 import { few, grouped, h } from "./dom.js";
-import { copiesOf, isCleanup, isRemoved, lacking, outcomes, REMOVALS, stored } from "./records.js";
+import { copiesOf, isAbortedByApplication, isCleanup, isRemoved, lacking, outcomes, REMOVALS, stored } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
@@ -24,15 +24,20 @@ export const PARTS = { leader: "leader", follower: "follower", neither: "no role
  * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Copy} copy
- * @param {(string | false | undefined)[]} states further classes
+ * @param {(string | false | undefined)[]} given further classes
  * @param {string} [caption] makes a large cell, with the offsets above the name and this text below it
  */
-export function batchCell({ since, meant, record, draws }, partition, { from, base, last, epoch, name, id, batch }, states, caption) {
+export function batchCell({ run, event, since, meant, record, draws }, partition, { from, base, last, epoch, name, id, batch }, given, caption) {
+  // A batch that its application has aborted must not look like a success in any view.
+  const isSuccess = given.includes("committed") || given.includes("read");
+  const isAborted = isSuccess && isAbortedByApplication(run, batch, event);
+  const states = given.map((state) => (isAborted && (state === "committed" || state === "read") ? "aborted" : state));
+  const note = isAborted ? `aborted, but ${caption || "committed"}` : caption;
   const key = id === null || record === undefined ? undefined : `${partition.name}:${id}`;
   const offsets = base === last ? `offset ${base}` : `offsets ${base} to ${last}`;
   const classes = ["cell", `epoch-${draws("epochs") ? Math.max(0, epoch) % 6 : 0}`, from > since && "fresh", meant.has(name) && "meant", key && key === record && "followed", caption !== undefined && "large", ...states];
   const title = [`${name}: ${offsets}`, epoch >= 0 && `leader epoch ${epoch}`, ...states].filter(Boolean).join(", ");
-  const content = caption === undefined ? [name, epoch >= 0 && draws("epochs") && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, caption)];
+  const content = caption === undefined ? [name, epoch >= 0 && draws("epochs") && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, note)];
   return h(key ? "button" : "span", { class: classes.filter(Boolean).join(" "), title, "data-offset": caption === undefined && draws("offsets") && (base === last ? base : `${base}–${last}`), "data-do": key && "follow", "data-value": key }, ...content);
 }
 

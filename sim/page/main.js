@@ -75,8 +75,10 @@ export class Page {
     this.caption = h("p", { class: "caption" });
     this.status = h("div", { class: trace.timers.length > 1 ? "status with-timers" : "status" });
     this.panels = h("div", { class: "panels" });
+    this.comparison = h("div");
+    const runHeading = this.other && h("h2", { class: "first-run" }, `First run: ${called(this.run, this.other)}`);
     // In a hands-on session, countdowns are below the diagram, so that they do not move what the user aims at.
-    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.panels);
+    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, this.comparison, runHeading, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.panels);
     this.clock = h("span", { class: "clock" });
     this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected moment", oninput: () => (this.isLive ? this.moveTo(this.run.times[0] + Number(this.slider.value) * 1e5) : this.go(this.rows[Math.min(Number(this.slider.value), this.rows.length - 1)])) });
     this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
@@ -395,12 +397,15 @@ export class Page {
     this.caption.setAttribute("aria-live", this.player.isPlaying ? "off" : "polite");
     // Between two slides of a lesson, the text of an event would use words that the lesson has not introduced.
     const said = showsLesson ? this.slides.rows[Math.max(0, this.slides.index)] : now;
-    patch(this.caption, captionOf(run, said, showsLesson ? said.event : event));
+    // The caption stands above the first run. A row of the second run is described above that run's replicas.
+    const isOfSecondRun = said.micros !== undefined;
+    patch(this.caption, isOfSecondRun ? ["The first run has ended."] : captionOf(run, said, showsLesson ? said.event : event));
     patch(this.status, [...alerts(context), ...(context.draws("timers") ? countdowns(context) : [])]);
+    patch(this.comparison, [this.other && now === this.all.at(-1) && comparison(run, this.other)]);
     const causes = ledTo(run, now.place);
     patch(this.panels, [
-      h("div", {}, this.other && (now === this.all.at(-1) ? comparison(run, this.other) : null), this.other && beside(context, this.other, this.micros)),
       h("div", { class: "view" }, ...view.render(context)),
+      h("div", {}, this.other && beside(context, this.other, this.micros)),
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
       h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);

@@ -80,6 +80,49 @@ export function outcomes(replica, copies, event) {
   return found;
 }
 
+/** @typedef {{ node: number, begun: number, aborted: number }} Abort */
+
+/** @type {WeakMap<import("./run.js").Run, Abort[]>} */
+const ABORTS = new WeakMap();
+
+/**
+ * Returns the transactions whose `abortTransaction()` has succeeded, each with its first and its last event.
+ * @param {import("./run.js").Run} run
+ */
+function abortsOf(run) {
+  const known = ABORTS.get(run);
+  if (known) return known;
+  /** @type {Abort[]} */
+  const aborts = [];
+  /** The event in which each producer began its open transaction. @type {Map<number, number>} */
+  const open = new Map();
+  for (const { node, event, fact } of run.trace.story) {
+    if (node === undefined || fact?.kind !== "Transaction" || fact.values?.error) continue;
+    const call = fact.values?.call;
+    const begun = open.get(node);
+    if (call === "beginTransaction") open.set(node, event);
+    if (call === "abortTransaction" && begun !== undefined) aborts.push({ node, begun, aborted: event });
+    if (call === "abortTransaction" || call === "commitTransaction") open.delete(node);
+  }
+  ABORTS.set(run, aborts);
+  return aborts;
+}
+
+/**
+ * Returns whether the application has aborted the transaction in which it sent a batch. The log can disagree: if it
+ * lacks the abort marker, the producer's next commit marker commits the batch.
+ * @param {import("./run.js").Run} run
+ * @param {import("./run.js").Batch | undefined} batch
+ * @param {number} event
+ */
+export function isAbortedByApplication(run, batch, event) {
+  if (batch?.sent_us === undefined || batch.producer_id === undefined) return false;
+  const { sender, sent_us: sent } = batch;
+  return abortsOf(run).some(({ node, begun, aborted }) => {
+    return node === sender && aborted <= event && run.times[begun] <= sent && sent < run.times[aborted];
+  });
+}
+
 /** The last result of `lacking` for each replica. Several views need it in each frame. @type {WeakMap<Replica, { event: number, copies: Copy[] }>} */
 const LACKING = new WeakMap();
 

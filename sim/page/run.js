@@ -12,7 +12,7 @@
 /** @typedef {{ sender: number, sent_us?: number, acks?: string, acked?: number, duplicates?: number, producer_id?: number, marker?: string, key?: string, reads: [event: number, node: number, from: number, to: number][] }} Batch */
 /** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[], batches?: Batch[] }} Partition */
 /** @typedef {{ name: string, kind: string, id: number | null, rack?: string | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
-/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { error?: string | null } } }} StoryLine */
+/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { call?: string, error?: string | null } } }} StoryLine */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
@@ -20,7 +20,8 @@
 /** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
 /** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
 /** @typedef {[first: number, last: number, state: string, count: number, holder: string | null]} InFlightRange */
-/** @typedef {{ group: string, partition: string, leaders: { node: number, window: Changes<{ start: number, end: number, records: InFlightRange[] } | null> }[] }} SharePartition */
+/** @typedef {{ start: number, end: number, limit?: number, records: InFlightRange[] }} ShareWindow */
+/** @typedef {{ group: string, partition: string, leaders: { node: number, window: Changes<ShareWindow | null> }[] }} SharePartition */
 /** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
 /** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
 /** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */

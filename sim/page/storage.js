@@ -33,7 +33,7 @@ function segmentsOf(context, partition, replica) {
   const states = outcomes(replica, copies, event);
   const [start, unflushed] = [after(replica.start, event) ?? 0, (isAboutCache(run) ? after(replica.unflushed_from ?? [], event) : null) ?? Infinity];
   const bases = (replica.segments ?? []).filter(([from, until]) => from <= event && event < (until ?? Infinity)).map(([, , base]) => base).sort((one, other) => one - other);
-  const flags = [...(start > 0 ? [labelledFlag("stable-offset", start, "log start offset")] : []), ...(part === "down" ? [] : [labelledFlag("high-watermark", after(replica.high_watermark, event) ?? 0, "high watermark")])];
+  const flags = [...(start > 0 ? [labelledFlag("stable-offset", start, "log start offset")] : []), ...(part === "down" || !context.draws("high-watermark") ? [] : [labelledFlag("high-watermark", after(replica.high_watermark, event) ?? 0, "high watermark")])];
   const removed = copiesOf(partition, replica).filter((copy) => isRemoved(copy, event));
   const rewritten = new Set(removed.filter(({ removal }) => removal === "compaction").map(({ id }) => id));
   const cell = (/** @type {Copy} */ copy) => {
@@ -80,9 +80,9 @@ export function storageView(context) {
   if (!agreed) return [h("p", {}, "The partition does not exist at this time.")];
   const logs = partition.replicas.filter(({ node }) => agreed.assigned.includes(node)).map((replica) => {
     const { part } = run.part(replica, event);
-    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(context, partition, replica));
+    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, context.draws("roles") && h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(context, partition, replica));
     return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(context, partition, replica));
   });
-  const readers = progressOfReaders(run, partition, event).slice(0, READER_ROWS).map((reader) => readerRow(context, partition, reader));
+  const readers = progressOfReaders(run, partition, event).slice(0, context.draws("clients") ? READER_ROWS : 0).map((reader) => readerRow(context, partition, reader));
   return [...logs, ...readers, isAboutCache(run) && h("p", { class: "key" }, "A batch that is only in the page cache survives a kill of the broker, but may be lost in a power failure.")];
 }

@@ -239,12 +239,12 @@ test("clicks kill a leader and cut a link, and the saved scenario has the same h
   await Promise.all([other.close(), page.close()]);
 });
 
-test("the tour leads through ten lessons in Kafka 4, one text at a time, to the playground", async () => {
+test("the tour leads through fourteen lessons in Kafka 4, one text at a time, to the playground", async () => {
   const page = await open("tour.html");
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.locator("main table a").first().click();
-  for (let lesson = 1; lesson <= 10; lesson++) {
-    await page.getByText(`Lesson ${lesson} of 10, screen 1 of`).waitFor();
+  for (let lesson = 1; lesson <= 14; lesson++) {
+    await page.getByText(`Lesson ${lesson} of 14, screen 1 of`).waitFor();
     assert.match(await page.locator(".facts").innerText(), /^Kafka 4\./);
     if (lesson === 1) assert.deepEqual(await accessibilityViolations(page), []);
     const file = new URL(page.url()).pathname.replace(/.*(tour\/.*)\.html/, "scenarios/$1.json");

@@ -97,6 +97,54 @@ test("two runs are shown to the end of the longer one, with their outcomes", asy
   await page.close();
 });
 
+/** Opens a story at the moment that shows its point. @param {string} story @param {string[]} options */
+async function openAtPoint(story, ...options) {
+  const page = await open(view(story, "html", ...options));
+  if (await page.getByText("Skip the questions").isVisible()) await press(page, "Skip the questions");
+  return page;
+}
+
+test("each of two runs is drawn below its own heading", async () => {
+  const page = await openAtPoint("quorum/failover-zookeeper-and-kraft", "--beside", "3.9");
+  await press(page, "Quorum");
+  assert.match(await page.locator(".state").innerText(), /First run: Kafka 4[^]*Voters[^]*Second run: Kafka 3\.9[^]*broker-0/);
+  await page.keyboard.press("End");
+  assert.equal(await page.locator(".caption").innerText(), "The first run has ended.");
+  await page.close();
+});
+
+test("the quorum view draws a write for as long as it is blocked", async () => {
+  const page = await openAtPoint("quorum/writes-without-quorum");
+  assert.match(await page.locator(".caption").innerText(), /The leader waits for the whole ISR/);
+  assert.match(await page.locator(".view .cell.blocked").first().innerText(), /m3/);
+  assert.match(await page.locator(".view .alert").innerText(), /m3 has waited .* broker-2 \(down\).* cannot shrink/);
+  await page.keyboard.press("End");
+  assert.equal(await page.locator(".view .blocked, .view .alert").count(), 0);
+  await page.close();
+});
+
+test("a full share-partition is drawn with its limit, the waiting record and a warning", async () => {
+  const page = await openAtPoint("share-groups/big-abort");
+  assert.match(await page.locator(".flag.limit").innerText(), /2000 locks/);
+  assert.match(await page.locator(".cell.blocked").innerText(), /m1\s+waits/);
+  assert.match(await page.locator(".view .alert").innerText(), /2048 records are in flight.* m1 must wait/);
+  assert.deepEqual(await layoutProblems(page), []);
+  await page.close();
+});
+
+test("a record that the application aborted is never drawn as a success", async () => {
+  const page = await openAtPoint("transactions/coordinator-loads-uncommitted-state");
+  assert.match(await page.locator(".alert").innerText(), /consumer-1 .* has read cancelled, which the application aborted/);
+  for (const name of ["Transactions", "Cluster", "Log"]) {
+    await press(page, name);
+    assert.match(await page.locator(".cell.aborted:visible").first().innerText(), /cancelled/);
+    const successes = (await page.locator(".cell:is(.committed, .read):visible").allInnerTexts()).join();
+    assert.match(successes, /paid/);
+    assert.doesNotMatch(successes, /cancelled/);
+  }
+  await page.close();
+});
+
 test("an aborted record differs from a committed one, and metrics are current and labelled", async () => {
   const page = await openAt("transactions/commit-and-abort");
   assert.match(await page.locator(".cell.aborted").first().innerText(), /oops/);
