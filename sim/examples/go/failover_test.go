@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"trialkafka"
 )
 
-// newProducer resets the cluster, creates the topic `orders` with broker 0 as its leader, and returns a function that
-// writes one record and waits for its acknowledgement.
-func newProducer(t *testing.T, options ...kgo.Opt) func(value string) {
+// newProducer creates the topic `orders` with broker 0 as its leader, and returns a function that writes one record
+// and waits for its acknowledgement.
+func newProducer(t *testing.T, cluster *trialkafka.Cluster, options ...kgo.Opt) func(value string) {
 	t.Helper()
-	resetCluster(t)
-	runSteps(t, `[{"create_topic": {"topic": "orders", "assignment": [[0, 1, 2]]}}]`)
+	cluster.Steps(`[{"create_topic": {"topic": "orders", "assignment": [[0, 1, 2]]}}]`)
 	client, err := kgo.NewClient(append(options,
-		kgo.SeedBrokers(bootstrapServers...),
+		kgo.SeedBrokers(cluster.Brokers...),
 		kgo.DefaultProduceTopic("orders"),
 		kgo.MetadataMinAge(100*time.Millisecond),
 	)...)
@@ -35,30 +35,31 @@ func newProducer(t *testing.T, options ...kgo.Opt) func(value string) {
 
 // killLeader kills the leader of `orders`. The controller notices only when the broker's session expires after 9 s, so
 // `skip` runs the cluster ahead.
-func killLeader(t *testing.T) {
-	t.Helper()
-	runSteps(t, `[{"kill": "leader of orders-0"}, {"skip": "15s"}, {"run_until": {"leader": {"of": "orders-0"}}}]`)
+func killLeader(cluster *trialkafka.Cluster) {
+	cluster.Steps(`[{"kill": "leader of orders-0"}, {"skip": "15s"}, {"run_until": {"leader": {"of": "orders-0"}}}]`)
 }
 
 func TestAcksAllSurvivesAKilledLeader(t *testing.T) {
-	produce := newProducer(t, kgo.RequiredAcks(kgo.AllISRAcks()))
+	cluster := trialkafka.Start(t, trialkafka.Options{})
+	produce := newProducer(t, cluster, kgo.RequiredAcks(kgo.AllISRAcks()))
 	produce("before")
-	killLeader(t)
+	killLeader(cluster)
 	produce("after")
 
-	if v := getVerdict(t); !v.OK || v.Records.Acknowledged != 2 || len(v.Records.Lost) != 0 {
+	if v := cluster.Verdict(); v.Records.Acknowledged != 2 || len(v.Records.Lost) != 0 {
 		t.Errorf("verdict = %+v, want 2 acknowledged records and none lost", v)
 	}
 }
 
 func TestAcksOneLosesAnUnreplicatedRecord(t *testing.T) {
-	produce := newProducer(t, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
-	runSteps(t, `[{"cut": {"from": "broker-0", "to": ["broker-1", "broker-2"]}}]`)
+	cluster := trialkafka.Start(t, trialkafka.Options{})
+	produce := newProducer(t, cluster, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	cluster.Steps(`[{"cut": {"from": "broker-0", "to": ["broker-1", "broker-2"]}}]`)
 	produce("before")
-	killLeader(t)
+	killLeader(cluster)
 	produce("after")
 
-	if v := getVerdict(t); len(v.Records.Lost) != 1 || v.Records.Lost[0].Offset != 0 {
+	if v := cluster.Verdict(); len(v.Records.Lost) != 1 || v.Records.Lost[0].Offset != 0 {
 		t.Errorf("verdict = %+v, want the record at offset 0 lost", v)
 	}
 }

@@ -2,7 +2,12 @@ module example
 
 go 1.26.0
 
-require github.com/twmb/franz-go v1.22.3
+require (
+	github.com/twmb/franz-go v1.22.3
+	trialkafka v0.1.4
+)
+
+replace trialkafka => ../../../packages/go
 
 require (
 	github.com/klauspost/compress v1.20.3 // indirect

@@ -23,9 +23,9 @@
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
-      <artifactId>jackson-databind</artifactId>
-      <version>2.19.2</version>
+      <groupId>trial</groupId>
+      <artifactId>trial-junit</artifactId>
+      <version>0.1.4</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -35,6 +35,34 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <profiles>
+    <!-- With a release: mvn test -Dtrial.repository=/path/to/trial-junit-0.1.4 -Dtrial.platform=linux-x86_64
+         Without one, run `mvn install` in packages/junit first, and set TRIAL to the binary's path for both. -->
+    <profile>
+      <id>release</id>
+      <activation>
+        <property>
+          <name>trial.repository</name>
+        </property>
+      </activation>
+      <repositories>
+        <repository>
+          <id>trial</id>
+          <url>file://${trial.repository}</url>
+        </repository>
+      </repositories>
+      <dependencies>
+        <dependency>
+          <groupId>trial</groupId>
+          <artifactId>trial-junit</artifactId>
+          <version>0.1.4</version>
+          <classifier>${trial.platform}</classifier>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 
   <build>
     <plugins>

@@ -1,16 +1,17 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { after, before, beforeEach, describe, it } from "node:test";
+import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { Kafka, Partitioners, logLevel } from "kafkajs";
-import { startTrial } from "./trial.js";
+import { startCluster } from "trial-kafka";
 
 describe("a consumer group", { timeout: 60_000 }, () => {
   let trial;
   before(async () => {
-    trial = await startTrial("--set", "group.initial.rebalance.delay.ms=0");
+    trial = await startCluster();
   });
   beforeEach(() => trial.reset());
-  after(() => trial?.stop());
+  afterEach(() => trial.check());
+  after(() => trial?.close());
 
   it("keeps reading after the partition's leader shuts down", async (t) => {
     await trial.steps({ create_topic: { topic: "orders", assignment: [[0, 1, 2]] } });
@@ -32,7 +33,6 @@ describe("a consumer group", { timeout: 60_000 }, () => {
     await sendAndReceive("after");
 
     const verdict = await trial.verdict();
-    assert.ok(verdict.ok, verdict.summary.join("\n"));
     assert.equal(verdict.records.acknowledged, 2);
   });
 });

@@ -1,31 +1,28 @@
 package example;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.extension.RegisterExtension;
+import trial.junit.Cluster;
+import trial.junit.TrialKafka;
 
+@TrialKafka
 @Timeout(60)
 class TransactionTest {
-    @RegisterExtension
-    static final TrialExtension TRIAL = new TrialExtension();
-
     @Test
-    void commitsWhenTheResponseToEndTxnIsLost() throws Exception {
-        TRIAL.steps("""
+    void commitsWhenTheResponseToEndTxnIsLost(Cluster trial) {
+        trial.steps("""
                 [
                   {"create_topic": {"topic": "payments", "partitions": 1, "replication-factor": 3}},
                   {"drop": {"api": "EndTxn", "from": "client:bank", "response": true, "count": 1}}
                 ]""");
         Map<String, Object> settings = Map.of(
-                "bootstrap.servers", TRIAL.bootstrapServers(),
+                "bootstrap.servers", trial.bootstrapServers(),
                 "client.id", "bank",
                 "transactional.id", "transfers");
 
@@ -38,10 +35,8 @@ class TransactionTest {
         }
 
         // The log has two records and one commit marker, although the producer sent EndTxn twice.
-        TRIAL.steps("""
+        trial.steps("""
                 [{"run_until": {"last_stable_offset": {"of": "payments-0", "is": 3}}}]""");
-        JsonNode verdict = TRIAL.verdict();
-        assertTrue(verdict.get("ok").asBoolean(), verdict.get("summary").toPrettyString());
-        assertEquals(2, verdict.at("/records/acknowledged").asInt());
+        assertEquals(2, trial.verdict().at("/records/acknowledged").asInt());
     }
 }

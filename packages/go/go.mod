@@ -1,0 +1,3 @@
+module trialkafka
+
+go 1.22

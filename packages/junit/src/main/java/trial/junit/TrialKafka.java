@@ -1,0 +1,36 @@
+package trial.junit;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Inherited;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/**
+ * Gives each test of a class a fresh Kafka cluster, and fails the test unless the cluster's verdict is ok.
+ *
+ * <p>A test gets the {@link Cluster} as a parameter. Classes with equal annotations share one server, which ends with
+ * the JVM, so their tests never run in parallel.
+ */
+@Documented
+@Inherited
+@Target(ElementType.TYPE)
+@Retention(RetentionPolicy.RUNTIME)
+@ExtendWith(TrialExtension.class)
+@ResourceLock("trial.junit.Cluster")
+public @interface TrialKafka {
+    /** The Kafka release, such as "3.9". The default is the newest. */
+    String release() default "";
+
+    /** The path of a scenario file with the cluster and its topics. */
+    String scenario() default "";
+
+    /** Further arguments of {@code trial serve}. */
+    String[] arguments() default {};
+
+    /** Whether the cluster is reset before each test. Turn this off for clients that outlive a test. */
+    boolean reset() default true;
+}

@@ -1,0 +1,81 @@
+// Tests the library with the binary in $TRIAL.
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import http from "node:http";
+import process from "node:process";
+import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { startCluster, withCluster } from "trial-kafka";
+
+const cwd = new URL("..", import.meta.url);
+
+function setEnv(t, name, value) {
+  const former = process.env[name] ?? "";
+  process.env[name] = value;
+  t.after(() => (process.env[name] = former));
+}
+
+function isListening(controlUrl) {
+  return fetch(`${controlUrl}/state`).then(Boolean, () => false);
+}
+
+test("options describe the cluster", async () => {
+  const cluster = await startCluster({ release: "3.9.1", arguments: ["--brokers", "4"] });
+  const releases = (await cluster.state()).brokers.map((broker) => broker.release);
+  assert.deepEqual(releases, Array(4).fill("3.9.1"));
+  await cluster.close();
+  await assert.rejects(cluster.state(), /no valid response/);
+});
+
+test("the verdict fails a test", async () => {
+  const losing = withCluster((cluster) => cluster.report({ acknowledged: ["order-1"] }));
+  await assert.rejects(losing, { name: "AssertionError", message: /"order-1": reported as acknowledged/ });
+});
+
+test("errors name their cause", async (t) => {
+  await withCluster((cluster) => assert.rejects(cluster.steps({ kil: "broker-0" }), /did you mean `kill`/));
+  await assert.rejects(startCluster({ scenario: "missing.json" }), /did not start.*missing\.json/s);
+  await assert.rejects(startCluster({ era: "3.9" }), /no option `era`/);
+  setEnv(t, "TRIAL", "./missing");
+  await assert.rejects(startCluster(), /cannot run \.\/missing/);
+  process.env.TRIAL = "";
+  await assert.rejects(startCluster(), /binary is missing/);
+});
+
+test("joins with a token, resets, and refuses options", async (t) => {
+  setEnv(t, "TRIAL_TOKEN", "secret");
+  await withCluster(async (outer) => {
+    setEnv(t, "TRIAL_CONTROL", outer.controlUrl);
+    setEnv(t, "BOOTSTRAP_SERVERS", outer.bootstrapServers);
+    await assert.rejects(startCluster({ release: "3.9" }), /no effect/);
+    setEnv(t, "TRIAL_IGNORE_OPTIONS", "1");
+    await outer.report({ acknowledged: ["forgotten in the reset"] });
+    await withCluster((joined) => joined.steps({ create_topic: { topic: "orders" } }), { release: "3.9" });
+    assert.ok((await outer.state()).topics.orders);
+  });
+});
+
+test("avoids the global agent, which may use a proxy", async (t) => {
+  t.mock.method(http.globalAgent, "addRequest", () => assert.fail("the global agent was used"));
+  await withCluster(() => {});
+});
+
+test("the server ends when its owner is killed", { timeout: 30_000 }, async (t) => {
+  const program = `
+    require("trial-kafka").startCluster().then((cluster) => console.log(cluster.controlUrl));
+    process.stdin.resume();`;
+  const owner = spawn(process.execPath, ["-e", program], { cwd });
+  t.after(() => owner.kill());
+  const controlUrl = String(await once(owner.stdout, "data")).trim();
+  assert.ok(await isListening(controlUrl));
+  owner.kill("SIGKILL");
+  while (await isListening(controlUrl)) await setTimeout(20, undefined, { signal: t.signal });
+});
+
+test("the command passes on its arguments and the exit code", () => {
+  const { status, stderr } = spawnSync(process.execPath, ["src/cli.js", "serve", "--era=99"], { cwd });
+  assert.equal(status, 2);
+  assert.match(String(stderr), /no Kafka release called `99`/);
+});
