@@ -54,6 +54,10 @@ bench:
 trained:
     tools/trained-build
 
+# Build the archives and packages of a release in dist/, for these platforms or for all
+dist *PLATFORMS:
+    tools/dist/build {{PLATFORMS}}
+
 # Open the API documentation
 doc:
     cargo doc --no-deps --open
