@@ -318,8 +318,7 @@ impl Disks<'_> {
         let leader = committed_log.current_leader().map(|index| committed_log.replicas[index].node);
         // The record of a `send()` that has thrown can share its batch with acknowledged ones.
         let may_share =
-            matches!(send.outcome, Outcome::Failed(_, kafka::command::ClientError::IllegalState, true))
-                && ledger.is_unique(send.partition.topic, &send.record);
+            send.outcome.is_thrown_after_buffering() && ledger.is_unique(send.partition.topic, &send.record);
         let is_free = |(_, batch): &&(NodeId, BatchInfo)| {
             may_share || ledger.send_of(send.partition, batch).is_none_or(|other| other.id == send.id)
         };

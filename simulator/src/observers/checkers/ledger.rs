@@ -47,6 +47,13 @@ pub enum Outcome {
     Failed(Time, ClientError, bool),
 }
 
+impl Outcome {
+    /// Returns whether `send()` has thrown after it had buffered its record, as it can outside a transaction.
+    pub(super) fn is_thrown_after_buffering(&self) -> bool {
+        matches!(self, Outcome::Failed(_, ClientError::IllegalState, true))
+    }
+}
+
 /// One `send()` call: the record or records that an application has passed to its producer.
 ///
 /// A run may have very many calls. To save memory, calls with the same parameters (such as the producer and `acks`)
@@ -339,10 +346,11 @@ impl Ledger {
                 }
             }
             Delivery::Failed { send, partition, error, may_have_been_appended } => {
-                if *may_have_been_appended && *error == ClientError::IllegalState {
+                let outcome = Outcome::Failed(at, *error, *may_have_been_appended);
+                if outcome.is_thrown_after_buffering() {
                     self.transactions.on_send_outside(*send);
                 }
-                self.record_outcome(*send, *partition, Outcome::Failed(at, *error, *may_have_been_appended));
+                self.record_outcome(*send, *partition, outcome);
             }
             _ => {}
         }

@@ -83,5 +83,5 @@ impl LogFiles {
 }
 
 fn offset_in_name(file: &Path, suffix: &str) -> Option<i64> {
-    file.file_name()?.to_str()?.strip_suffix(suffix)?.parse().ok()
+    kafka::log::segment::base_offset(file.file_name()?.to_str()?, suffix).map(|offset| offset.0)
 }
