@@ -1,4 +1,4 @@
-//! Tests that no list of steps waits for another.
+//! Tests what a list of steps waits for. It never waits for another list.
 
 use super::support::Server;
 use std::process::Command;
@@ -66,4 +66,23 @@ fn a_fault_for_a_client_beyond_the_limit_names_the_limit() {
     let cut = serde_json::json!([{ "cut": { "from": clients, "to": "broker-0" } }]);
     let (status, body) = server.post("/steps", &cut.to_string());
     assert!(status == 409 && body.contains("only the first 500 client ids"), "{body}");
+}
+
+#[test]
+fn new_partitions_have_leaders_when_their_step_ends() {
+    for era in ["0.10.2", "3.9", "4.4"] {
+        let server = Server::start(&["--era", era]);
+        server.steps(
+            r#"[{"create_topic": {"topic": "orders", "replication-factor": 3}},
+                {"add_partitions": {"topic": "orders", "partitions": 2}},
+                {"kill": "leader of orders-1"}]"#,
+        );
+        assert_eq!(server.get("/state")["topics"]["orders"].as_array().unwrap().len(), 2, "{era}");
+    }
+}
+
+#[test]
+fn a_topic_can_be_created_although_no_controller_elects_its_leader() {
+    let server = Server::start(&["--era", "2.0"]);
+    server.steps(r#"[{"pause": "controller"}, {"create_topic": {"topic": "orders"}}]"#);
 }

@@ -10,11 +10,18 @@ use super::{At, Runner, Stop, Unmet};
 use crate::scenarios::source::Path;
 use crate::scenarios::words::Span;
 use kafka::command::{NodeCommand, OperatorError};
-use kafka::ids::NodeId;
+use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 
 /// How long a step waits for an admin tool. Tools that talk to brokers time out after two minutes.
 const OPERATOR_TIMEOUT: Micros = Micros(130_000_000);
+
+/// How long a step of `trial serve` waits for the first leaders of new partitions. They get none while the controller
+/// or all of their replicas are down, which a test may intend.
+const FIRST_LEADERS_TIMEOUT: Micros = Micros(1_000_000);
+
+/// How often a step checks whether new partitions have leaders.
+const FIRST_LEADERS_INTERVAL: Micros = Micros(1000);
 
 /// The most admin commands that run at the same time in `trial serve`.
 const MOST_OPERATORS: usize = 256;
@@ -143,6 +150,26 @@ impl Runner<'_> {
     /// Runs an admin command that must succeed, for a step that has already printed its heading.
     pub fn order_without_heading(&mut self, command: NodeCommand, at: &At<'_>) {
         self.add_command(AdminCommand { heading: None, command, refused: None, lists: None }, at);
+    }
+
+    /// In `trial serve`, makes the step `at` wait until the partitions of a topic have their first leaders, so that a
+    /// test can use them at once. With ZooKeeper, the controller elects them only after the admin tool has returned.
+    pub(in crate::scenarios) fn then_await_leaders(&mut self, topic: Topic, partitions: i32, at: &At<'_>) {
+        if self.live.is_some() && !at.in_trigger {
+            self.then_poll_leaders(topic, partitions, self.world.now() + FIRST_LEADERS_TIMEOUT);
+        }
+    }
+
+    fn then_poll_leaders(&mut self, topic: Topic, partitions: i32, deadline: Time) {
+        self.then(move |run, _| {
+            let metadata = run.world.nodes.control_plane();
+            let is_new = |partition| metadata.partition_state(TopicPartition { topic, partition }).is_none();
+            if run.world.now() < deadline && (0..partitions).any(is_new) {
+                run.then_sleep(FIRST_LEADERS_INTERVAL);
+                run.then_poll_leaders(topic, partitions, deadline);
+            }
+            Ok(())
+        });
     }
 
     /// Adds a command to the stages of the step `at`, or starts it in the background if that step cannot wait.

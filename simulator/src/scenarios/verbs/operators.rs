@@ -199,9 +199,14 @@ impl Verb<CreateTopic> for verb::CreateTopic {
     }
 
     fn act(create: &CreateTopic, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let command = create_topic(&create.topic, &run.ready.names.with_defaults(&create.spec));
+        let spec = run.ready.names.with_defaults(&create.spec);
+        let command = create_topic(&create.topic, &spec);
         let refused = create.refused.as_ref().and_then(|refused| refused.text(run.era));
-        run.order(&format!("create topic {topic}", topic = create.topic), command, refused, at)
+        run.order(&format!("create topic {topic}", topic = create.topic), command, refused, at)?;
+        if refused.is_none() {
+            run.then_await_leaders(Topic::new(&create.topic), spec.partition_count(), at);
+        }
+        Ok(())
     }
 }
 
@@ -243,7 +248,11 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         let (topic, partitions) = (Topic::new(&add.topic), add.partitions);
         let command = NodeCommand::AddPartitions { topic, partitions, assignment };
         let text = format!("grow topic {topic} to {partitions} partitions", topic = add.topic);
-        run.order(&text, command, add.refused.as_deref(), at)
+        run.order(&text, command, add.refused.as_deref(), at)?;
+        if add.refused.is_none() {
+            run.then_await_leaders(topic, partitions, at);
+        }
+        Ok(())
     }
 }
 
