@@ -7,7 +7,7 @@ use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
 use crate::cli::system::ReadSystem;
 use crate::harness::faults::{Chaos, Optional, Profile};
-use crate::harness::plan::Strictness;
+use crate::harness::plan::{RemarkKind, Strictness};
 use crate::host::{Clock, Date};
 use clap::parser::ValueSource;
 use clap::{Args, FromArgMatches};
@@ -186,6 +186,17 @@ fn finding(text: &str) -> Result<String, String> {
     Strictness::read(std::slice::from_ref(&word)).map(|_| word)
 }
 
+/// Returns the findings that fail a run. `--fail-on` replaces those of the file, unless it only rejects runs that have
+/// tested nothing: a saved failure must then still fail for its own finding.
+fn findings(of_option: &[String], of_file: &[String]) -> Vec<String> {
+    let untested = RemarkKind::UNTESTED.map(RemarkKind::name);
+    if of_option.iter().all(|word| untested.iter().any(|name| name.eq_ignore_ascii_case(word))) {
+        [of_file, of_option].concat()
+    } else {
+        of_option.to_vec()
+    }
+}
+
 impl Test {
     /// Parses the options of `trial::test`. `found` is the default of `--found`.
     pub(crate) fn parse(options: &[&str], found: PathBuf) -> Result<Test, Problem> {
@@ -232,7 +243,7 @@ impl Test {
             aborted: self.aborted.or(file.aborted),
             record_id: self.record_id.as_ref().map(RecordId::to_string).or(file.record_id.clone()),
             expect: or_file(self.expect.iter().map(Expectation::to_string).collect(), &file.expect),
-            fail_on: or_file(self.fail_on.clone(), &file.fail_on),
+            fail_on: Many(findings(&self.fail_on, &file.fail_on.0)),
             catch_up: self.catch_up.or(file.catch_up),
             expire_on_exit: file.expire_on_exit,
             spare_timeouts: file.spare_timeouts,
@@ -264,5 +275,18 @@ impl Test {
     fn values(&self) -> Result<Vec<String>, Problem> {
         let Some(path) = &self.samples else { return Ok(Vec::from_iter(self.value.clone())) };
         samples::of_text(&Source::read_as(path, "sample", LARGEST_SAMPLES)?.text, path)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requiring_a_fault_keeps_the_findings_of_the_file() {
+        let of_file = ["duplicated".to_owned()];
+        assert_eq!(findings(&[], &of_file), ["duplicated"]);
+        assert_eq!(findings(&["no-fault".to_owned()], &of_file), ["duplicated", "no-fault"]);
+        assert_eq!(findings(&["pending".to_owned()], &of_file), ["pending"]);
     }
 }

@@ -382,7 +382,7 @@ impl Remark {
 
     /// Returns whether the remark says that the run has not tested what it seems to.
     pub fn is_about_untested(&self) -> bool {
-        matches!(self.kind, RemarkKind::NoFault | RemarkKind::NoExpectation)
+        RemarkKind::UNTESTED.contains(&self.kind)
     }
 
     /// Returns the remark as a sentence that makes sense alone.

@@ -32,6 +32,9 @@ pub(crate) enum RemarkKind {
 }
 
 impl RemarkKind {
+    /// The remarks which say that a run has not tested what it seems to.
+    pub const UNTESTED: [RemarkKind; 2] = [RemarkKind::NoFault, RemarkKind::NoExpectation];
+
     const ALL: [RemarkKind; 13] = [
         RemarkKind::Missing,
         RemarkKind::Unfed,
