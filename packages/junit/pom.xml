@@ -50,12 +50,6 @@
       <artifactId>spring-kafka</artifactId>
       <version>3.3.10</version>
       <scope>provided</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>*</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <!-- Spring's annotations refer to these, and javac warns if they are missing. -->
     <dependency>

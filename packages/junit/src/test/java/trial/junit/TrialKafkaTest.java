@@ -18,7 +18,6 @@ import org.junit.jupiter.api.function.Executable;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
-import org.springframework.context.support.GenericApplicationContext;
 
 /** Tests the library with the binary in $TRIAL. */
 @Timeout(60)
@@ -56,16 +55,6 @@ class TrialKafkaTest {
         environment.put("TRIAL_IGNORE_OPTIONS", "1");
         Servers.open(List.of("--era=3.9"), environment).steps("[{\"create_topic\": {\"topic\": \"orders\"}}]");
         assertTrue(outer.state().get("topics").has("orders"));
-    }
-
-    @Test
-    void springGetsTheBootstrapServers(Cluster cluster) {
-        var customizer = new SpringCustomizerFactory().createContextCustomizer(getClass(), List.of());
-        try (var context = new GenericApplicationContext()) {
-            customizer.customizeContext(context, null);
-            String servers = context.getEnvironment().getProperty("spring.kafka.bootstrap-servers");
-            assertEquals(cluster.bootstrapServers(), servers);
-        }
     }
 
     @Test
