@@ -14,7 +14,7 @@ const escaped = (/** @type {string} */ text) => text.replaceAll("&", "&amp;").re
 function placeOf(path) {
   if (path === "README.md") return "index.html";
   if (path === "docs/README.md") return "manual.html";
-  const page = /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path);
+  const page = /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path) ?? /^(packages\/[^/]+)\/README\.md$/.exec(path);
   if (page) return `${page[1].toLowerCase()}.html`;
   const story = /^scenarios\/(.+)\.json$/.exec(path);
   if (story) return isLesson(story[1]) ? `${story[1]}.html` : `stories/${story[1]}.html`;
@@ -163,7 +163,9 @@ export function pages(root, stories, matrix, lessons) {
     "docs/tour.md": (body) => body.replace(/<code>(tour\/\d[\w-]+)<\/code>/g, '<a href="$1.html">$1</a>'),
     "docs/reference/matrix.md": (body) => body.replace(/<ul>|<h2/, (tag) => `${table(matrix)}${tag}`),
   };
-  for (const path of ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", ...docs.filter((name) => name.endsWith(".md")).map((name) => `docs/${name}`)]) {
+  const libraries = readdirSync(join(root, "packages")).map((name) => `packages/${name}/README.md`);
+  const chapters = docs.filter((name) => name.endsWith(".md")).map((name) => `docs/${name}`);
+  for (const path of ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", ...libraries, ...chapters]) {
     const { place, title, body } = manual(root, path);
     all.set(place, page(place, title, more[path]?.(body) ?? body));
   }
