@@ -42,7 +42,8 @@ type Broker struct {
 	Status  string // One of starting, running, stopping, paused and down.
 }
 
-// Partition is the state of a partition. Its pointers are nil while it has no leader.
+// Partition is the state of a partition. Leader is nil while the controller has chosen none, and the offsets are nil
+// unless that broker runs and has become the leader.
 type Partition struct {
 	Leader        *int
 	Replicas      []int

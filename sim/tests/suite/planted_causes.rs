@@ -57,7 +57,7 @@ fn wrongly_blamed(planted: &Planted, failures: usize) -> Vec<String> {
 }
 
 fn none_is_blamed(half: usize) {
-    let is_full = std::env::var_os("TRIAL_FULL").is_some();
+    let is_full = crate::size::is_full();
     let mut bugs = mutations();
     if !is_full {
         bugs.retain(|planted| SAMPLE.contains(&planted.value.name));

@@ -16,7 +16,7 @@ use kafka::time::{Micros, Time};
 /// How long a step waits for an admin tool. Tools that talk to brokers time out after two minutes.
 const OPERATOR_TIMEOUT: Micros = Micros(130_000_000);
 
-/// How long a step of `trial serve` waits for the first leaders of new partitions. They get none while the controller
+/// How long a step of a live run waits for the first leaders of new partitions. They get none while the controller
 /// or all of their replicas are down, which a test may intend.
 const FIRST_LEADERS_TIMEOUT: Micros = Micros(1_000_000);
 
@@ -152,8 +152,8 @@ impl Runner<'_> {
         self.add_command(AdminCommand { heading: None, command, refused: None, lists: None }, at);
     }
 
-    /// In `trial serve`, makes the step `at` wait until the partitions of a topic have their first leaders, so that a
-    /// test can use them at once. With ZooKeeper, the controller elects them only after the admin tool has returned.
+    /// In a live run, makes the step `at` wait until the controller has chosen the first leaders of a topic, so that
+    /// the next step can name them. With ZooKeeper, that happens only after the admin tool has returned.
     pub(in crate::scenarios) fn then_await_leaders(&mut self, topic: Topic, partitions: i32, at: &At<'_>) {
         if self.live.is_some() && !at.in_trigger {
             self.then_poll_leaders(topic, partitions, self.world.now() + FIRST_LEADERS_TIMEOUT);
