@@ -230,17 +230,22 @@ impl ReadSystem {
         let used: Vec<Dataset> = expectations.iter().flat_map(Expectation::datasets).collect();
         let unused: Vec<&str> =
             own.iter().filter(|dataset| !used.contains(dataset)).map(|dataset| dataset.name()).collect();
+        let outputs = expectations.iter().flat_map(|expectation| &expectation.outputs);
+        let written: Vec<&str> = own.iter().chain(outputs).map(|dataset| dataset.name()).collect();
         for name in
             used.iter().filter(|dataset| matches!(dataset, Dataset::Topic(_))).map(|topic| topic.name())
         {
             if self.outline.topics.iter().any(|topic| topic == name) {
                 continue;
             }
+            // An input that nothing is known to write may also be a misspelling of a name that is in use.
+            let is_written = written.contains(&name);
+            let candidates = if is_written { &unused } else { &written };
             if self.system.with.iter().any(|(server, _)| server.text() == name) {
                 warnings.push(format!(
                     "warning: `{name}` in `expect` is taken for a topic; to see a server's data, add a store"
                 ));
-            } else if let Some(similar) = near(name, unused.iter().copied()) {
+            } else if let Some(similar) = near(name, candidates.iter().copied()) {
                 warnings.push(format!(
                     "warning: `{name}` in `expect` is taken for a topic; did you mean `{similar}`?"
                 ));

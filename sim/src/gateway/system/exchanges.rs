@@ -80,8 +80,11 @@ fn http_status(reply: &[u8]) -> Option<String> {
     digits.iter().all(u8::is_ascii_digit).then(|| String::from_utf8_lossy(digits).into_owned())
 }
 
-fn sql_subject(beginning: &str) -> Option<String> {
-    let mut words = beginning.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+fn sql_subject(beginning: &[u8]) -> Option<String> {
+    // In a simple query of PostgreSQL, the text follows its length, whose last byte may look like a letter.
+    let text = if let [b'Q', 0, _, _, _, text @ ..] = beginning { text } else { beginning };
+    let text = String::from_utf8_lossy(text);
+    let mut words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     words
         .find_map(|word| STATEMENTS.into_iter().find(|known| known.eq_ignore_ascii_case(word)))
         .map(str::to_owned)
@@ -96,10 +99,10 @@ impl Exchanges {
             self.tail.clear();
         }
         if is_first && direction == Direction::Request {
-            let beginning = String::from_utf8_lossy(&bytes[..bytes.len().min(BEGINNING)]);
-            subject = http_subject(&beginning);
+            let beginning = &bytes[..bytes.len().min(BEGINNING)];
+            subject = http_subject(&String::from_utf8_lossy(beginning));
             self.is_http = subject.is_some();
-            subject = subject.or_else(|| sql_subject(&beginning));
+            subject = subject.or_else(|| sql_subject(beginning));
         }
         if is_first && direction == Direction::Reply && self.is_http {
             subject = http_status(bytes);
@@ -146,6 +149,7 @@ mod tests {
     fn of_another_protocol_only_the_first_word_of_a_statement_is_quoted() {
         let subject = |bytes: &[u8]| Exchanges::default().examine(Direction::Request, bytes).unwrap().subject;
         assert_eq!(subject(b"Q\0\0\0\x0bcommit\0").as_deref(), Some("COMMIT"));
+        assert_eq!(subject(b"Q\0\0\0\x61insert into").as_deref(), Some("INSERT"));
         assert_eq!(subject(b"*2\r\n$4\r\nAUTH\r\n$9\r\ncommitted\r\n"), None);
     }
 }

@@ -9,7 +9,7 @@ use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
 use crate::harness::history::system::ServerExchange;
 use crate::harness::history::traffic::{About, Followed, Traffic};
-use crate::harness::history::{ClusterHistory, Position, ServiceHistory, State, entries_of};
+use crate::harness::history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
 use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::incidents::{Incident, What};
@@ -107,8 +107,13 @@ impl<'a> Route<'a> {
             }
         };
         add([reads(traffic), ends(traffic.writes(self.id))].concat(), traffic);
-        if let Some(onward) = self.traffic_of_last_hop(traffic) {
-            add(reads(&onward), &onward);
+        for place in self.fed_record().into_iter().chain(self.last_hop(traffic)) {
+            let followed = Followed { place: Some(place), ..traffic.followed.clone() };
+            if let Some(other) =
+                self.cluster.recording.as_ref().and_then(|recording| recording.traffic(&followed))
+            {
+                add(reads(&other), &other);
+            }
         }
         for exchange in self.shown_exchanges() {
             events.push(Event::sentence(exchange.at, self.in_words(exchange), self.arrow(exchange)));
@@ -139,15 +144,25 @@ impl<'a> Route<'a> {
         events
     }
 
-    /// Returns the traffic of the id's last record in a topic between the input and the outputs, if it has one.
-    fn traffic_of_last_hop(&self, traffic: &Traffic) -> Option<Traffic> {
+    /// Returns the record that has brought the id into the system, if the input is a store or a stub. The commit of
+    /// that record ends the service's retries.
+    fn fed_record(&self) -> Option<Place> {
+        if self.subject.input?.place().is_some() {
+            return None;
+        }
+        let feeds = self.service.plan.feeds().into_iter();
+        let mut fed = feeds.flat_map(|feed| entries_of(feed, &self.service.observed.logs));
+        fed.find(|entry| entry.id.as_deref() == Some(self.id))?.position.place()
+    }
+
+    /// Returns the id's last record in a topic between the input and the outputs, if it has one.
+    fn last_hop(&self, traffic: &Traffic) -> Option<Place> {
         let ends = self.subject.outputs.iter().copied().chain(self.subject.input.map(Position::dataset));
         let ends: Vec<_> = ends.filter_map(Dataset::topic).collect();
         let writes = traffic.writes(self.id).into_iter().map(|write| traffic.produced(write));
         let mut between = writes.filter(|produced| !ends.contains(&produced.partition.topic));
         let last = between.rfind(|produced| produced.base_offset.is_some())?;
-        let place = Some((last.partition, last.base_offset? + last.index));
-        self.cluster.recording.as_ref()?.traffic(&Followed { place, ..traffic.followed.clone() })
+        Some((last.partition, last.base_offset? + last.index))
     }
 
     /// Says what did not happen.
@@ -254,12 +269,14 @@ impl<'a> Route<'a> {
     fn incidents_of_instances(&self, touches: &[Touch], traffic: &Traffic) -> Vec<&'a Incident> {
         let Some(last) = touches.iter().map(|(at, _)| *at).max() else { return Vec::new() };
         let follows_touch = |incident: &&Incident| {
-            let is_listed =
-                !matches!(incident.what, What::Started | What::Disturbed { .. } | What::Refused { .. });
-            is_listed
-                && touches
-                    .iter()
-                    .any(|(at, instance)| *at <= incident.at && incident.instance == Some(*instance))
+            let own_touches = || touches.iter().filter(|(_, instance)| incident.instance == Some(*instance));
+            let is_listed = match incident.what {
+                What::Disturbed { .. } | What::Refused { .. } => false,
+                // A restart explains why an instance that has ended handles the id again.
+                What::Started => own_touches().any(|(at, _)| *at > incident.at),
+                _ => true,
+            };
+            is_listed && own_touches().any(|(at, _)| *at <= incident.at)
         };
         let own: Vec<&Incident> = self.cluster.incidents.iter().filter(follows_touch).collect();
         let (during, after) = own.split_at(own.partition_point(|incident| incident.at <= last));
