@@ -5,12 +5,11 @@ use super::history::baseline::Baselines;
 use super::history::{Ending, History};
 use super::plan::{Plan, brokers_of};
 use super::processes::{Output, Program, Template};
-use super::server::{self, Event, Options, Stopped};
+use super::server::{self, Event, Options, Reached, Stopped};
 use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
-use kafka::time::Time;
 use simulator::scenarios::problem::Problem;
 use std::fs::File;
 use std::sync::Arc;
@@ -35,14 +34,13 @@ pub(crate) enum Calls {
 /// How the owner of a run follows it.
 #[derive(Copy, Clone)]
 pub(crate) struct Control<'a> {
-    /// Gets the virtual time, and the number of random faults so far, while the run goes on.
-    pub on_turn: &'a dyn Fn(Time, usize),
+    pub on_turn: &'a dyn Fn(Reached),
     pub is_cancelled: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Control<'a> {
     pub fn until(is_cancelled: &'a dyn Fn() -> bool) -> Control<'a> {
-        Control { on_turn: &|_, _| (), is_cancelled }
+        Control { on_turn: &|_| (), is_cancelled }
     }
 }
 

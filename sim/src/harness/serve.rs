@@ -70,7 +70,7 @@ impl Serving<'_> {
             baselines: &Baselines::new(),
             faults: self.faults,
             may_end_early: false,
-            on_turn: &|_, _| (),
+            on_turn: &|_| (),
             is_cancelled: &|| false,
         };
         let mut host =

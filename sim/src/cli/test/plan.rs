@@ -182,10 +182,19 @@ fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {
 /// Returns a function that says how far a long run has come.
 fn print_status(out: &Out) -> Box<dyn Fn(Status) + Sync> {
     let out = out.for_warnings();
-    Box::new(move |Status { seed, is_repeated, reached, faults }| {
-        let faults = counted(faults as u64, "random fault", "random faults");
+    Box::new(move |Status { seed, is_repeated, reached }| {
         let again = if is_repeated { " runs again, and" } else { "" };
-        out.error(&format!("seed {seed}{again} is at {} s, after {faults}\n", reached.millis() / 1000));
+        let mut line = format!("seed {seed}{again} is at {} s", reached.time.millis() / 1000);
+        if reached.random_faults > 0 {
+            line += &format!(
+                ", after {}",
+                counted(reached.random_faults as u64, "random fault", "random faults")
+            );
+        }
+        if reached.is_catching_up {
+            line += "; it waits for the service's remaining output (`--catch-up` limits that wait)";
+        }
+        out.error(&format!("{line}\n"));
     })
 }
 

@@ -178,7 +178,7 @@ impl<'a> Printer<'a> {
         // Some services get new partitions without the option.
         names.retain(|name| results.coverage.possible.iter().all(|cell| cell.kind != *name));
         if !lines.is_empty() && !names.is_empty() && chaos.profile.reaches_application() {
-            lines.push(format!("not asked for: --with {}", names.join(",")));
+            lines.push(format!("for more kinds of faults: --with {}", names.join(",")));
         }
         lines
     }

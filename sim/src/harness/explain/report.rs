@@ -6,7 +6,7 @@ use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::checks::{Failure, Judged, Outcome, Unjudged};
 use crate::harness::history::{ClusterHistory, History};
-use crate::harness::plan::RemarkKind;
+use crate::harness::plan::{RemarkKind, WrittenFaults};
 use crate::host::{Caveat, Concern};
 use simulator::observers::trace::layout::{abbreviated, counted};
 use simulator::search::why::failure::Failure as KafkaFailure;
@@ -161,6 +161,10 @@ fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster
     }
     if history.is_random {
         clauses.push(counted(history.fault_count(), "random fault", "random faults"));
+    } else if cluster.had_fault()
+        && cluster.service.as_ref().is_some_and(|service| service.plan.written_faults != WrittenFaults::None)
+    {
+        clauses.push("with the file's faults".to_owned());
     }
     if history.added_settings.iter().any(|(name, _)| name.ends_with("min.insync.replicas")) {
         clauses.push("min.insync.replicas=2".to_owned());

@@ -92,7 +92,7 @@ impl Event {
         let instance = incident.instance.filter(|_| cluster.has_instances());
         let mut text = Incident { instance, ..incident.clone() }.text("a client", &cluster.era);
         if is_forced_expiry(incident) {
-            text += "; Trial ends this timeout early";
+            text += "; Trial does not wait for its timeout";
         }
         let party = match incident.what {
             What::Unavailable { server, .. } => Some(Party::Server(server)),

@@ -116,6 +116,11 @@ impl Conductor {
         self.next_inspection
     }
 
+    /// Returns whether the run only waits for a fed service to finish its input.
+    pub fn is_catching_up(&self) -> bool {
+        self.service.is_fed() && matches!(self.phase, Phase::CatchingUp(_))
+    }
+
     /// Returns `None` unless a random fault may begin now.
     pub fn opportunity(&self, now: Time) -> Option<Opportunity> {
         let Phase::Faults { since, until } = self.phase else { return None };

@@ -3,7 +3,7 @@
 use crate::harness::faults::{Chaos, Feed, Schedule};
 use crate::harness::history::Fault;
 use crate::harness::plan::Plan;
-use kafka::time::Time;
+use crate::harness::server::Reached;
 use simulator::scenarios::limits::SERVED_FILE_BYTES;
 use simulator::scenarios::problem::Problem;
 use simulator::search::explore::parts::Part;
@@ -27,8 +27,7 @@ pub(crate) struct Status {
     pub seed: u64,
     /// Whether the seed has run before.
     pub is_repeated: bool,
-    pub reached: Time,
-    pub faults: usize,
+    pub reached: Reached,
 }
 
 pub(crate) struct Search<'a> {

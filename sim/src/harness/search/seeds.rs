@@ -12,9 +12,9 @@ use crate::harness::faults::{Feed, Schedule};
 use crate::harness::history::History;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::run::{Calls, Control, Run, run};
+use crate::harness::server::Reached;
 use crate::host::Clock;
 use crate::host::real::processes::allow_more_files;
-use kafka::time::Time;
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
 use std::sync::Mutex;
@@ -143,10 +143,7 @@ impl Search<'_> {
     ) -> Result<Option<Run>, Problem> {
         let status = Mutex::new(first);
         let locked = || status.lock().expect("no user of the status panics");
-        let control = Control {
-            on_turn: &|reached, faults| *locked() = Status { reached, faults, ..first },
-            is_cancelled,
-        };
+        let control = Control { on_turn: &|reached| locked().reached = reached, is_cancelled };
         let show = || {
             let status = *locked();
             (self.on_status)(status);
@@ -166,7 +163,7 @@ impl Search<'_> {
     ) -> Result<Option<Finished>, Problem> {
         let mut schedule = Schedule::random(&self.chaos, seed);
         let calls = if self.twice { Calls::Traced } else { Calls::Untraced };
-        let mut status = Status { seed, is_repeated: false, reached: Time::ZERO, faults: 0 };
+        let mut status = Status { seed, is_repeated: false, reached: Reached::default() };
         let (mut run, mut judged, took) = loop {
             let (ran, took) = jobs::timed(|| self.run_once(status, &schedule, calm, calls, is_cancelled));
             let Some(run) = ran? else { return Ok(None) };

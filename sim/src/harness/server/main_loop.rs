@@ -9,7 +9,7 @@
 
 use super::clients::{Clients, Connection};
 use super::memory_limit::{MemoryLimit, Pressure};
-use super::options::{Event, Options, Stopped};
+use super::options::{Event, Options, Reached, Stopped};
 use super::pace::{Lag, Pace};
 use crate::gateway::control::{Answer, Call, Caller};
 use crate::gateway::security::without_secret_settings;
@@ -191,7 +191,11 @@ impl<'run, 'a> Server<'run, 'a> {
             return self.stop(Stopped::Interrupted);
         }
         let now = self.cluster.now();
-        (self.shared.options.on_turn)(now, self.injector.as_ref().map_or(0, Injector::count));
+        (self.shared.options.on_turn)(Reached {
+            time: now,
+            random_faults: self.injector.as_ref().map_or(0, Injector::count),
+            is_catching_up: self.conductor.as_ref().is_some_and(Conductor::is_catching_up),
+        });
         let mut due = self.supervision.due(self.cluster);
         for planned in [
             self.injector.as_ref().map(Injector::due),

@@ -8,4 +8,4 @@ mod options;
 mod pace;
 
 pub(crate) use clusters::serve;
-pub(crate) use options::{Event, Options, Stopped};
+pub(crate) use options::{Event, Options, Reached, Stopped};

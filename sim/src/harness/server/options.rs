@@ -10,6 +10,15 @@ use kafka::time::Time;
 use std::path::PathBuf;
 use std::process::ExitStatus;
 
+/// How far the current cluster has come.
+#[derive(Copy, Clone, Default)]
+pub(crate) struct Reached {
+    pub time: Time,
+    pub random_faults: usize,
+    /// Whether the faults have ended, and the run only waits for the service.
+    pub is_catching_up: bool,
+}
+
 pub(crate) struct Options<'a> {
     /// The resident memory, in bytes, at which new records and partitions are refused.
     pub memory: u64,
@@ -26,8 +35,7 @@ pub(crate) struct Options<'a> {
     pub faults: Option<Generator>,
     /// Whether the feed ends as soon as the output suggests a failure.
     pub may_end_early: bool,
-    /// Gets the cluster's time, and its number of random faults, in each turn.
-    pub on_turn: &'a dyn Fn(Time, usize),
+    pub on_turn: &'a dyn Fn(Reached),
     /// Returns whether the server must stop.
     pub is_cancelled: &'a dyn Fn() -> bool,
 }

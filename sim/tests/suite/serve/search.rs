@@ -33,7 +33,15 @@ fn a_pass_says_what_was_tried() {
                 "right",
                 &["--for", "8s", "--seed", "0", "--junit", "a.xml", "--save-passing"],
             );
-            ran.has(0, &["kill_instance: ", "after OffsetCommit", "never tried: ", "not asked for: --with"]);
+            ran.has(
+                0,
+                &[
+                    "kill_instance: ",
+                    "after OffsetCommit",
+                    "never tried: ",
+                    "for more kinds of faults: --with",
+                ],
+            );
             let report = std::fs::read_to_string(folder.join("a.xml")).unwrap();
             assert!(report.contains("took effect: 1 kill_instance after OffsetCommit"), "{report}");
             assert!(report.contains("never tried: respond UNKNOWN_SERVER_ERROR before Produce"), "{report}");

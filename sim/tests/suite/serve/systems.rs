@@ -79,6 +79,7 @@ fn a_correct_system_passes_each_fault_of_a_port_and_repeats() {
             "posts:rows:exactly-once kept",
             "posts:gateway:exactly-once kept",
             "of 14 accepted",
+            "with the file's faults",
             "repeats exactly",
         ],
     );
@@ -119,6 +120,12 @@ fn a_failure_names_the_exchange_that_mattered() {
         "api 1 is KILLED",
     ];
     tested(&dual_write, "right", r#", {"kill_caller": {"server": "db", "after_id": 0}}"#).has(1, &parts);
+}
+
+#[test]
+fn a_misspelt_input_gets_a_warning_although_its_store_is_judged() {
+    let system = DIRECT.replace("exactly-once]", "exactly-once, row:shipped:at-least-once]");
+    tested(&system, "right", "").has(1, &["`row` in `expect` is taken for a topic; did you mean `rows`?"]);
 }
 
 #[test]
@@ -259,6 +266,14 @@ expect: [binary:orders:exactly-once, text:orders:exactly-once, text:binary:never
     let parts =
         ["binary:orders:exactly-once kept for 6", "text:orders:exactly-once kept for 3", "never kept for 3"];
     run(folder.path(), "copies", WRITTEN).has(0, &parts);
+
+    // An expectation that begins at a store is explained from the record that has brought the id.
+    let (without_expect, _) = system.split_once("expect:").unwrap();
+    let from_store = "stores: { rows: 'cat {accepted}' }\nexpect: [rows:shipped:at-least-once]";
+    prepare(folder.path(), &format!("{without_expect}{from_store}"), "");
+    std::fs::write(folder.path().join("faults.json"), topics).unwrap();
+    run(folder.path(), "copies", WRITTEN)
+        .has(1, &["never reached shipped", "fetches orders-0", "commits offset"]);
 }
 
 #[test]
