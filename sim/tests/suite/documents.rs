@@ -73,6 +73,8 @@ fn assert_none(found: Vec<String>, what: &str) {
 #[test]
 fn every_link_and_anchor_resolves() {
     let all = documents();
+    let anchors: std::collections::BTreeMap<_, _> =
+        all.iter().map(|one| (root().join(&one.name).canonicalize().unwrap(), one.anchors())).collect();
     let mut broken = Vec::new();
     for document in &all {
         for link in document.links() {
@@ -85,9 +87,7 @@ fn every_link_and_anchor_resolves() {
                 broken.push(format!("{}: {link}", document.name));
                 continue;
             };
-            let target =
-                all.iter().find(|other| root().join(&other.name).canonicalize().ok() == Some(path.clone()));
-            if !anchor.is_empty() && !target.is_some_and(|target| target.anchors().contains(anchor)) {
+            if !anchor.is_empty() && !anchors.get(&path).is_some_and(|anchors| anchors.contains(anchor)) {
                 broken.push(format!("{}: {link}: there is no such heading", document.name));
             }
         }

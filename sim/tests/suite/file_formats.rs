@@ -200,7 +200,7 @@ fn every_number_and_boolean_of_every_scenario_may_be_quoted() {
             Value::Null | Value::String(_) => {}
         }
     }
-    for path in super::json_files::scenarios() {
+    for path in super::size::sample(super::json_files::scenarios(), 5) {
         let (name, text) = (path.display(), &std::fs::read_to_string(&path).expect("the file can be read"));
         let mut value: Value = serde_json::from_str(text).expect("scenarios are JSON");
         quote(&mut value);

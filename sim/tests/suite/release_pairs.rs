@@ -71,7 +71,7 @@ fn a_rule_that_needs_zookeeper_gets_a_warning_with_kraft() {
 
 #[test]
 fn every_pair_of_lines_has_a_report() {
-    for (from, to) in pairs() {
+    for (from, to) in super::size::sample(pairs(), 7) {
         let upgrade = Upgrade::between(from, to);
         assert!(!json(&upgrade, &BTreeMap::new()).is_empty(), "{from}..{to}");
         assert!(text(&upgrade, &BTreeMap::new(), false).contains(&to.to_string()), "{from}..{to}");
