@@ -47,8 +47,8 @@ pub fn with_slack(now: Time, deadline: Time, timeouts: u32) -> Time {
     }
 }
 
-/// Returns when an `epoll_wait` times out in a run without stalls. As in Linux, it is late by a thousandth, and by at
-/// most 100 ms. Kafka's Java clients wait for `request.timeout.ms`, and wait again unless more than that has passed.
+/// Returns when an `epoll_wait` times out. As in Linux, it is late by a thousandth, and by at most 100 ms.
+/// Kafka's Java clients wait for `request.timeout.ms`, and wait again unless more than that has passed.
 pub fn end_of_epoll(now: Time, deadline: Time) -> Time {
     let seconds = deadline.saturating_sub(now) / SECOND;
     deadline.saturating_add(seconds.min(100) * MILLISECOND)

@@ -114,7 +114,7 @@ impl Supervisor {
             Call::EpollWait { fd, events, most, timeout, mask } => {
                 let is_new = thread.call.deadline.is_none();
                 self.set_deadline(thread, timeout)?;
-                if is_new && !self.config.has_stalls {
+                if is_new {
                     thread.call.deadline =
                         thread.call.deadline.map(|at| crate::stalls::end_of_epoll(self.now, at));
                 }

@@ -26,6 +26,18 @@ fn clocks_follow_sleeps_and_timeouts() {
 }
 
 #[test]
+fn a_long_epoll_timeout_is_late_with_and_without_stalls() {
+    let code = "
+        def wait():
+            start = time.monotonic(); select.epoll().poll(30)
+            return time.monotonic() - start
+        print(round(min(wait() for _ in range(10)), 2))";
+    for has_stalls in [false, true] {
+        assert_eq!(once(Config { has_stalls, ..CONFIG }, &python(code)).0, "30.03");
+    }
+}
+
+#[test]
 fn random_bytes_depend_only_on_the_seed() {
     let words = python(
         "print(os.getrandom(8).hex(), open('/dev/urandom', 'rb').read(8).hex(), os.pread(os.open('/dev/urandom', 0), 8, 0).hex(), hash('a'))",
