@@ -238,7 +238,8 @@ fn only_rules_decide_by_the_values_of_a_rule() {
         if name.starts_with("src/rules") || name.contains("tests") {
             continue;
         }
-        for (number, line) in without_tests(&text).lines().enumerate() {
+        for (number, line) in without_tests(&text).lines().enumerate().filter(|(_, line)| line.contains("::"))
+        {
             let mut words = line.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
             let names_a_value = |path: &str| {
                 let parts: Vec<&str> = path.trim_matches(':').split("::").collect();

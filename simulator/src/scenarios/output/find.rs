@@ -14,6 +14,7 @@ use kafka::collections::{Collect, SharedSort};
 use kafka::rules::original_name;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 /// How much a word counts in a story's name, title or further reading. In a common question, it counts 1.
 const TITLE: f64 = 0.75;
@@ -45,6 +46,12 @@ const SHORTEST_TYPO: usize = 6;
 /// Subjects that people ask about together with Kafka, and that no story has.
 const OTHER_SUBJECTS: &str = "connector sink Debezium JDBC schema registry Avro Protobuf ksql ksqldb streams kstream \
     ktable rocksdb mirror mirrormaker Spark UI install Windows Docker Helm log4j tiered S3 Kerberos serializer advertised";
+
+/// The common questions, each with the words by which it is found.
+static COMMON_QUESTIONS: LazyLock<Vec<(Question, BTreeSet<String>)>> = LazyLock::new(|| {
+    let words_of = |common: Question| words(&[common.text, common.further_words].join(" "));
+    Question::all().map(|common| (common, words_of(common).into_iter().collect_set())).collect()
+});
 
 /// A built-in scenario, with the text that is indexed so that users can find it by keyword.
 #[derive(Clone, Debug)]
@@ -170,12 +177,8 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
     // The stories name a rule by its original name.
     let question = &question.split_whitespace().map(original_name).collect::<Vec<_>>().join(" ");
     let numbers = issue_numbers(question);
-    let common: Vec<(Question, BTreeSet<String>)> = Question::all()
-        .map(|common| {
-            (common, words(&[common.text, common.further_words].join(" ")).into_iter().collect_set())
-        })
-        .collect();
-    let asked = weighted_words(question, all, &common);
+    let common = COMMON_QUESTIONS.as_slice();
+    let asked = weighted_words(question, all, common);
     let whole = asked.values().sum::<f64>().clamp(f64::MIN_POSITIVE, FULL_MATCH);
     let covered = |worth: &dyn Fn(&String) -> f64| {
         asked.iter().map(|(word, weight)| weight * worth(word)).sum::<f64>() / whole
@@ -219,25 +222,32 @@ fn weighted_words(
     all: &[Story],
     common: &[(Question, BTreeSet<String>)],
 ) -> BTreeMap<String, f64> {
-    let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| **worth > OTHER_TEXT);
-    let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
-    for word in prominent.map(|(word, _)| word).chain(common.iter().flat_map(|(_, own)| own)) {
-        *counts.entry(word).or_default() += 1;
-    }
-    let rarity = |count: u32| ((all.len() + common.len()) as f64 / f64::from(count)).ln();
-    let weighted = |word: String| {
-        let is_typo_of = |known: &str| {
-            word.len() >= SHORTEST_TYPO
-                && word.len().abs_diff(known.len()) <= 1
-                && strsim::damerau_levenshtein(&word, known) == 1
-        };
-        let is_in_a_story = || all.iter().any(|story| story.words.contains_key(&word));
-        let meant = || counts.iter().find(|(known, _)| is_typo_of(known)).filter(|_| !is_in_a_story());
-        match counts.get_key_value(word.as_str()).or_else(meant) {
-            Some((known, count)) => Some(((*known).to_owned(), rarity(*count))),
+    let is_prominent = |worth: &f64| *worth > OTHER_TEXT;
+    let count = |word: &str| {
+        let stories = all.iter().filter(|story| story.words.get(word).is_some_and(is_prominent));
+        stories.count() + common.iter().filter(|(_, own)| own.contains(word)).count()
+    };
+    let correction = |word: &str| {
+        if word.len() < SHORTEST_TYPO
+            || count(word) > 0
+            || all.iter().any(|story| story.words.contains_key(word))
+        {
+            return None;
+        }
+        let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| is_prominent(worth));
+        let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
+        let of_similar_length =
+            known.filter(|known| word.len().abs_diff(known.len()) <= 1).cloned().collect_set();
+        of_similar_length.into_iter().find(|known| strsim::damerau_levenshtein(word, known) == 1)
+    };
+    let rarity = |count: usize| ((all.len() + common.len()) as f64 / count as f64).ln();
+    let weighted = |typed: String| {
+        let word = correction(&typed).unwrap_or(typed);
+        match count(&word) {
             // The parts of an unknown compound word already count.
-            None if !word.chars().all(char::is_alphanumeric) => None,
-            None => Some((word, UNKNOWN_WORD * rarity(1))),
+            0 if !word.chars().all(char::is_alphanumeric) => None,
+            0 => Some((word, UNKNOWN_WORD * rarity(1))),
+            count => Some((word, rarity(count))),
         }
     };
     words(question).into_iter().chain(issue_numbers(question)).filter_map(weighted).collect_map()

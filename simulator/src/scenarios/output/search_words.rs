@@ -3,13 +3,17 @@
 //! Words are converted to lower case and stripped of their endings. Stop words are dropped, and a synonym is replaced
 //! by the word that the stories use.
 
-const STOP_WORDS: &str = " \
+use kafka::collections::Collect;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+const STOP_WORDS: &str = "\
     a about actually after all also always am an and any anyone are as at be because been before being best but by \
     can cannot could did didn do does doesn doing don each either even every exactly explain for from get gets \
     getting go got had happen happens has have help how i if in into is isn it its just kafka ll make me mean \
     means my need no not of on one only or other our out over really s set should so some still t than that the \
     their them then there these they this those to too up us use used using ve very vs want was way we were what \
-    when where whether which while who why will with without won work works would you your ";
+    when where whether which while who why will with without won work works would you your";
 
 /// Each word that the stories use, with the words that people use for the same thing.
 const SYNONYMS: &[(&str, &str)] = &[
@@ -35,10 +39,11 @@ const SYNONYMS: &[(&str, &str)] = &[
 /// Splits a text into normalised words. A compound word, such as `min.insync.replicas` or `acks=1`, yields both the
 /// whole word and its parts. An error code and its exception are the same whole word.
 pub(super) fn words(text: &str) -> Vec<String> {
+    static IGNORED: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_set());
     let inside = |c: char| matches!(c, '=' | '.' | '-' | '_');
     let says_something = |word: &str| {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
-        !is_number && !STOP_WORDS.contains(&format!(" {word} "))
+        !is_number && !IGNORED.contains(word)
     };
     let mut found = Vec::new();
     for word in text.split(|c: char| !c.is_alphanumeric() && !inside(c)) {
@@ -67,12 +72,17 @@ fn snake_case(word: &str) -> String {
 
 /// Returns the root of a word, or of the usual word for it.
 fn usual(word: &str) -> String {
+    static USUAL_ROOTS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+        let mut roots = BTreeMap::new();
+        for (usual, others) in SYNONYMS {
+            for other in others.split(' ') {
+                roots.insert(root(other), root(usual));
+            }
+        }
+        roots
+    });
     let own = root(word);
-    let is_synonym = |other: &str| other.starts_with(own.trim_end_matches('y')) && root(other) == own;
-    SYNONYMS
-        .iter()
-        .find(|(_, others)| others.split(' ').any(is_synonym))
-        .map_or(own.clone(), |(usual, _)| root(usual))
+    USUAL_ROOTS.get(&own).cloned().unwrap_or(own)
 }
 
 /// Strips a word's ending: `restarted` and `restarts` become `restart`.

@@ -2,9 +2,10 @@
 
 use super::*;
 
+static STORIES: LazyLock<Vec<Story>> = LazyLock::new(Story::all);
+
 #[test]
 fn questions_in_plain_words_find_their_story() {
-    let all = Story::all();
     for (question, wanted) in [
         ("rolling restart", "failover/controlled-shutdown"),
         ("acks=1", "durability/acks"),
@@ -31,25 +32,24 @@ fn questions_in_plain_words_find_their_story() {
         ("compaction", "log/compaction"),
         ("too many open files", "log/segment-for-each-append"),
     ] {
-        let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
+        let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
         assert!(found.iter().take(2).any(|name| *name == wanted), "{question}: {found:?}");
         assert!(found.len() <= MAX_RESULTS);
     }
     for question in ["kubernetes", "", "???", "what is it", "the weather in Prague"] {
-        let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
+        let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
         assert!(found.is_empty(), "{question}: {found:?}");
     }
 }
 
 #[test]
 fn kip_and_issue_numbers_must_match_exactly() {
-    let all = Story::all();
     for question in ["KIP-405", "kip 405", "what is KIP-405?", "KAFKA-13149"] {
-        let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
+        let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
         assert!(found.is_empty(), "{question}: {found:?}");
     }
     for question in ["KIP-101", "kip 101"] {
-        let found = find(&all, question);
+        let found = find(&STORIES, question);
         assert!(!found.is_empty(), "{question}");
         assert!(found.iter().all(|story| story.words.contains_key("kip-101")), "{question}");
     }
@@ -57,21 +57,18 @@ fn kip_and_issue_numbers_must_match_exactly() {
 
 #[test]
 fn consume_transform_produce_finds_transactions() {
-    let all = Story::all();
-    let found = find(&all, "consume transform produce");
+    let found = find(&STORIES, "consume transform produce");
     let chapters: Vec<&str> = found.iter().take(3).map(|story| story.chapter()).collect();
     assert_eq!(chapters, ["transactions"; 3]);
 }
 
 #[test]
 fn hanging_transaction_finds_its_story_first() {
-    let all = Story::all();
-    assert_eq!(find(&all, "hanging transaction")[0].name, "transactions/abort-hanging-transaction");
+    assert_eq!(find(&STORIES, "hanging transaction")[0].name, "transactions/abort-hanging-transaction");
 }
 
 #[test]
 fn a_question_about_internals_or_about_a_tool_finds_its_answer_first() {
-    let all = Story::all();
     for (question, wanted) in [
         ("reactor", "load/acceptor"),
         ("zero copy", "load/zero-copy"),
@@ -81,30 +78,28 @@ fn a_question_about_internals_or_about_a_tool_finds_its_answer_first() {
         ("trace one record", "trial follow"),
         ("perf test", "trial perf"),
     ] {
-        let first = answers(&all, question).first().map(|answer| answer.name());
+        let first = answers(&STORIES, question).first().map(|answer| answer.name());
         assert!(first.is_some_and(|name| name.starts_with(wanted)), "{question}: {first:?}");
     }
 }
 
 #[test]
 fn every_common_question_names_existing_stories_and_finds_its_first_answer() {
-    let all = Story::all();
     for question in Question::all() {
         for name in question.stories() {
-            assert!(all.iter().any(|story| story.name == name), "{name} does not exist");
+            assert!(STORIES.iter().any(|story| story.name == name), "{name} does not exist");
         }
-        let first = answers(&all, question.text).first().map(|answer| answer.name());
+        let first = answers(&STORIES, question.text).first().map(|answer| answer.name());
         assert_eq!(first, question.command().or(question.stories().next()), "{}", question.text);
     }
 }
 
 /// Checks how many of 40 questions get a right first answer. Each row has a question, and its right answers or `none`.
 fn assert_right_answers(table: &str, at_least: usize) {
-    let all = Story::all();
     let rows = Vec::from_iter(table.lines().skip(1).filter_map(|line| line.split_once('\t')));
     let mut wrong = Vec::new();
     for (question, right) in &rows {
-        let first = answers(&all, question).first().map_or("none", |answer| answer.name());
+        let first = answers(&STORIES, question).first().map_or("none", |answer| answer.name());
         if !right.split(',').any(|name| first == name || first.starts_with(&format!("{name} "))) {
             wrong.push((question, first));
         }
