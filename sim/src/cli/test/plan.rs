@@ -6,7 +6,7 @@ use crate::cli::served::{Cluster, DATE_IN_REAL_TIME};
 use crate::cli::system::{self, ReadSystem};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
-use crate::harness::faults::{Chaos, Generator, Profile};
+use crate::harness::faults::{Chaos, Generator, Optional, Profile};
 use crate::harness::plan::system::System;
 use crate::harness::plan::{Plan, ServicePlan, date_of, with_service};
 use crate::harness::search::{Search, Seeds, Status};
@@ -23,6 +23,8 @@ use std::sync::{Arc, Mutex};
 const IN_REAL_TIME: &str = "note: in real time, the system has the ports of this machine, so one seed runs at a time. \
     These faults are NOT available: lose_request, lose_reply, answer_503, delay_connection, kill_caller, pause_caller and \
     refuse_connections";
+
+const SYNCS_IN_REAL_TIME: &str = "in real time, Trial does not see which writes a program has synced";
 
 /// Returns the search for the program `name`, and prints the warnings about its options.
 pub(super) fn search<'a>(
@@ -67,10 +69,10 @@ pub(super) fn search<'a>(
     let profile = step.chaos.as_deref().map_or(Ok(Profile::Services), Profile::read);
     let profile =
         profile.map_err(|expected| Problem::new(format!("`chaos` in the `service` step: {expected}")))?;
-    match &system {
-        Some(system) if clock == Clock::Virtual => system.check_virtual_ports(ready.names.brokers.len())?,
-        Some(_) => check_steps_in_real_time(&ready)?,
-        None => {}
+    if clock == Clock::Real {
+        check_steps_in_real_time(&ready)?;
+    } else if let Some(system) = &system {
+        system.check_virtual_ports(ready.names.brokers.len())?;
     }
     let jobs = match system {
         Some(ref system) if clock == Clock::Real && !system.system.ports().is_empty() => 1,
@@ -162,11 +164,18 @@ fn read_system(arguments: &Test, clock: Clock, out: &Out) -> Result<Option<ReadS
 
 /// Refuses a scenario with a fault that only virtual time has.
 fn check_steps_in_real_time(ready: &ValidScenario) -> Result<(), Problem> {
-    let needs_relay =
-        |step: &&Step| step.at_server().is_some() && !matches!(step.bare(), Step::KillServer(_));
-    let Some(step) = ready.scenario().steps.iter().find(needs_relay) else { return Ok(()) };
-    Err(Problem::new(format!("the step `{}` needs the virtual clock", step.verb()))
-        .help("in real time, Trial does not see the connections between programs"))
+    for step in &ready.scenario().steps {
+        let why = match step.bare() {
+            Step::PowerOffInstance(_) => SYNCS_IN_REAL_TIME,
+            Step::KillServer(_) => continue,
+            _ if step.at_server().is_some() => {
+                "in real time, Trial does not see the connections between programs"
+            }
+            _ => continue,
+        };
+        return Err(Problem::new(format!("the step `{}` needs the virtual clock", step.verb())).help(why));
+    }
+    Ok(())
 }
 
 fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {
@@ -239,6 +248,11 @@ fn clock(arguments: &Test, out: &Out) -> Result<Clock, Problem> {
         ("--twice", arguments.twice, "in real time, no run repeats exactly"),
         ("--date", arguments.date.is_some(), "in real time, the command sees the machine's date"),
         ("--isolated", arguments.isolated, "in real time, Trial does not see where the command connects"),
+        (
+            "--with power_off_instance",
+            arguments.with.contains(&Optional::PowerOffInstance),
+            SYNCS_IN_REAL_TIME,
+        ),
         ("--clock virtual", arguments.clock == Some(Clock::Virtual), ""),
     ];
     let given = only_virtual.into_iter().find(|(_, is_given, _)| *is_given);

@@ -93,6 +93,8 @@ impl Ran {
 
 pub fn trial(folder: &Path, mode: &str, arguments: &[&str]) -> Ran {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    // The test service panics at some faults, and a backtrace would take longer than the rest of its run.
+    command.env_remove("RUST_BACKTRACE");
     let output = command.args(arguments).current_dir(folder).env("MODE", mode).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     Ran { code: output.status.code().unwrap(), output: text.into_owned() }
@@ -335,7 +337,16 @@ fn a_power_failure_loses_only_what_an_instance_has_not_synced() {
         &|folder| tested(folder, ("notes-and-syncs", "exactly-once"), POWER, &[]).has(0, &[]),
         &|folder| {
             tested(folder, ("notes", "exactly-once"), POWER, &["--clock", "real"])
-                .has(2, &["needs virtual time"])
+                .has(2, &["the step `power_off_instance` needs the virtual clock"])
+        },
+        &|folder| {
+            tested(
+                folder,
+                ("notes", "exactly-once"),
+                "",
+                &["--clock", "real", "--with", "power_off_instance"],
+            )
+            .has(2, &["`--with power_off_instance` needs the virtual clock"])
         },
     ]);
 }
