@@ -18,6 +18,13 @@ const INTERNAL: &str = "Internal: not covered by the compatibility promise.";
 const IGNORED_TRAITS: [&str; 7] =
     ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"];
 
+/// Internal traits and types that have an `impl` together with a public type. Such an `impl` is not promised.
+const INTERNAL_IN_IMPLS: [&str; 3] = [
+    "kafka::wire::value::Value",
+    "simulator::compat::convert::Convert",
+    "simulator::observers::timeline::details::Machines",
+];
+
 /// Where the public API listing puts the fields and methods of a type that is exported under several module paths.
 #[derive(Copy, Clone, PartialEq)]
 pub enum Members {
@@ -263,6 +270,13 @@ impl<'a> Walker<'a> {
         }
     }
 
+    /// Returns whether a path in rustdoc's JSON names one of [`INTERNAL_IN_IMPLS`].
+    fn is_internal(&self, path: &Value) -> bool {
+        let segments = items(&self.writer.paths[path["id"].to_string()]["path"]);
+        let full_path = Vec::from_iter(segments.iter().map(text)).join("::");
+        INTERNAL_IN_IMPLS.contains(&full_path.as_str())
+    }
+
     fn add_impls(&self, ids: &'a Value, facts: &mut BTreeSet<String>) {
         let impls = self.children(ids).map(|item| &item["inner"]["impl"]);
         for one in impls.filter(|one| one["blanket_impl"].is_null() && one["is_negative"] == false) {
@@ -271,6 +285,9 @@ impl<'a> Walker<'a> {
                 for member in self.children(&one["items"]).filter(|member| is_promised(member)) {
                     facts.insert(format!("{}: {}", text(&member["name"]), self.declaration(member, writer)));
                 }
+                continue;
+            }
+            if self.is_internal(&one["trait"]) || self.is_internal(&one["for"]["resolved_path"]) {
                 continue;
             }
             let name = writer.of_path(&one["trait"]);

@@ -6,7 +6,7 @@
 //!   Simulations in the example must have the same run hashes as in this repository's build. The example from each
 //!   earlier Trial release must also pass, without changes to its source. This build is not optimized, which halves
 //!   its time, so the examples' longest searches are only compiled.
-//! - As a git URL, as the README describes. This uses the last commit of this repository, and runs all tests.
+//! - As a git URL. This uses the last commit of this repository, and runs all tests.
 //!
 //! These tests take minutes, because everything is compiled again. `.ci/long packages` runs the first.
 
@@ -22,7 +22,7 @@ const PATH: &str = "path = \"../..\"";
 
 /// The git commits of Trial's releases (see `docs/promises.md`). The example crate from each commit must still build
 /// with the current Trial.
-const RELEASES: [&str; 4] = ["84ecf9e", "1d314af2", "a7dca66f", "ef072fcf"];
+const RELEASES: [&str; 5] = ["84ecf9e", "1d314af2", "a7dca66f", "ef072fcf", "2382022f"];
 
 /// How many random simulations are run to check that builds inside and outside the repository compute the same hashes.
 /// The count applies to each combination of Kafka release and `trial explore` profile, such as `elections`.
@@ -184,9 +184,10 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     let from = format!("path = {:?}, default-features = false", trial.display().to_string());
     let unoptimized =
         |directory: &Path, arguments: &[&str]| cargo(directory, &[&UNOPTIMIZED, arguments].concat());
-    // The current example is built below, so a release that has the same files needs no build of its own.
-    let differs =
-        |commit: &&str| !run("git", repository(), &["diff", "--name-only", commit, "--", EXAMPLE]).is_empty();
+    // The current example is built below, so a release that has the same code needs no build of its own.
+    let differs = |commit: &&str| {
+        !run("git", repository(), &["diff", "--name-only", commit, "--", EXAMPLE, ":!*.md"]).is_empty()
+    };
     for commit in RELEASES.into_iter().filter(differs) {
         unoptimized(example(Some(commit), &from, &patch).path(), &SHORT_TESTS);
     }
