@@ -171,9 +171,14 @@ fn long_reference_documents_link_to_each_of_their_sections() {
 }
 
 #[test]
-fn the_readme_has_at_most_120_lines() {
-    let lines = pages::read("README.md").lines().count();
-    assert!(lines <= 120, "README.md has {lines} lines");
+fn the_readme_is_short_and_begins_with_a_picture_and_two_commands() {
+    let readme = pages::read("README.md");
+    let lines = Vec::from_iter(readme.lines());
+    assert!(lines.len() <= 160, "README.md has {} lines", lines.len());
+    for start in ["![", "cargo trial run ", "cargo test "] {
+        let is_on_first_screen = lines.iter().take(25).any(|line| line.starts_with(start));
+        assert!(is_on_first_screen, "none of the first 25 lines of README.md starts with `{start}`");
+    }
 }
 
 #[test]

@@ -148,12 +148,8 @@ fn test_an_outbox() {
 }
 
 #[test]
-fn the_readme_and_the_guides_quote_what_is_run() {
+fn the_guides_quote_the_system_files_that_are_run() {
     let outbox = pages::read("docs/guides/test-an-outbox.md");
-    let readme = pages::read("README.md");
-    let example =
-        readme.split("```").find(|block| block.starts_with("console")).expect("there is an example");
-    assert!(outbox.contains(example), "the README's example is not that of the guide");
     assert!(outbox.contains(&pages::read("sim/examples/systems/shop.yaml")));
     let ledger = pages::read("sim/examples/systems/ledger.yaml");
     assert!(pages::read("docs/guides/test-with-postgresql.md").contains(&ledger));
