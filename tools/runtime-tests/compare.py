@@ -2,7 +2,7 @@
 
 usage: compare.py TRIAL PYTHON [SUITE...]
 
-It fails if a test passes only in real time, unless docs/topics/virtual-time.md names that test. PYTHON must have the
+It fails if a test passes only in real time, unless docs/internals/supervisor.md names that test. PYTHON must have the
 package `test`. Root runs the tests as the user `nobody`, because one of them tries to set the clock.
 """
 
@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-MANUAL = HERE.parent.parent / "docs/topics/virtual-time.md"
+MANUAL = HERE.parent.parent / "docs/internals/supervisor.md"
 NOBODY = 65534
 SECONDS_PER_RUN = 900
 
