@@ -30,8 +30,7 @@ pub fn run(
         out.warnings(&result.warnings());
         out.line(&format!("{}{}", if index > 0 { "\n" } else { "" }, identity(ready, era, seed)));
         let wanted = demanded(arguments, ready, era);
-        let left_over = result.figures.left_over().into_iter().map(|problem| format!("damage: {problem}"));
-        let mut lines: Vec<String> = left_over.chain(report::summary(&result)).collect();
+        let mut lines = report::summary(&result);
         match why_not(ready, wanted, &result) {
             Some(why) => lines.push(format!("This scenario cannot happen in Kafka {era}. {why}")),
             None => total = total.max(outcome(wanted, &result)),

@@ -274,6 +274,7 @@ impl World {
         let heap = self.machine_spec(node).and_then(|spec| spec.heap);
         let Some(note) = heap.and_then(|heap| self.nodes.broker(node)?.exceeds_heap(heap)) else { return };
         self.take_note(node, event, &Note::Broker(note));
+        self.note_halt(node, super::halts::Cause::OutOfMemory);
         self.end_process(node, event, LifeEvent::Ended, None);
     }
 

@@ -14,6 +14,7 @@ use crate::observers::checkers::exchanges::Exchange;
 use crate::observers::timeline::TimelineContext;
 use crate::observers::trace::recorder::Known;
 use crate::simulation::World;
+use crate::simulation::application_log::What;
 use kafka::command::Delivery;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;
@@ -185,6 +186,7 @@ impl World {
     }
 
     fn deliver(&mut self, node: NodeId, id: EventId, mut delivery: Delivery) {
+        self.log_for_application(id, node, || What::Result(delivery.clone()));
         if let Delivery::Taken { send, topic, value, count } = delivery {
             let record = RecordName::of(value.as_deref());
             return self.checks.ledger.on_taken(node, send, topic, record, count, self.nodes.now);
@@ -234,6 +236,10 @@ impl World {
         let at =
             if machine.server.is_some() { self.nodes.now } else { self.nodes.now.max(machine.busy_until) };
         network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);
+        if let Some(reason) = exit.filter(|reason| *reason != ExitReason::ShutDown) {
+            self.note_halt(node, super::halts::Cause::Exit(reason));
+        }
+        self.log_for_application(id, node, || What::End);
         self.reset_threads(node);
         self.reschedule(node);
         self.life_event(id, node, how, exit);

@@ -304,6 +304,11 @@ impl Figures {
     /// Returns a one-line summary of what the clients experienced: how many records were written, failed, were lost and
     /// were read, and how long the clients waited.
     pub fn in_words(&self) -> String {
+        self.in_words_with(self.damage())
+    }
+
+    /// Returns the line of [`Figures::in_words`] with other phrases for the failures.
+    pub(crate) fn in_words_with(&self, failures: Vec<String>) -> String {
         let mut parts = Vec::new();
         if self.wanted() > 0 {
             parts.push(self.written_in_words());
@@ -321,7 +326,7 @@ impl Figures {
         if self.open > 0 {
             parts.push(format!("{record_count} in open transactions", record_count = self.open));
         }
-        parts.extend(self.damage());
+        parts.extend(failures);
         if let Some((partition, waited)) = self.longest_wait.filter(|(_, waited)| *waited >= LONG_WAIT) {
             parts.push(format!(
                 "longest wait {send_latency} ms ({partition})",

@@ -1,6 +1,7 @@
 //! The cluster under test: its nodes, disks, network and clocks, and the faults that can be injected into them.
 
 mod accounts;
+pub mod application_log;
 pub mod client_timeouts;
 mod deploy;
 mod described;
@@ -9,6 +10,7 @@ pub(crate) mod external;
 pub(crate) mod external_traffic;
 mod faults;
 pub mod figures;
+mod halts;
 mod in_flight;
 pub mod incidents;
 pub mod instances;
@@ -120,6 +122,9 @@ pub struct World {
     pub client_timeouts: client_timeouts::ClientTimeouts,
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
+    halts: BTreeMap<NodeId, halts::Halt>,
+    /// `None` unless a test has asked for it.
+    application_log: Option<Vec<application_log::Entry>>,
 }
 
 /// The reason why the simulation stopped before an awaited condition became true.
@@ -200,6 +205,8 @@ impl World {
             client_timeouts: client_timeouts::ClientTimeouts::default(),
             system: system::System::default(),
             log_changes: None,
+            halts: BTreeMap::new(),
+            application_log: None,
             resets: 0,
             accounts: None,
             failed_logins: BTreeMap::new(),

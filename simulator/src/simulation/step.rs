@@ -14,6 +14,7 @@ use crate::engine::load::{Delays, Inbound, Step};
 use crate::engine::net::{Arrival, Loss, ends};
 use crate::observers::checkers::exchanges::Exchange;
 use crate::simulation::World;
+use crate::simulation::application_log::What;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::messages::list_transactions::ListTransactionsRequest;
@@ -292,6 +293,9 @@ impl World {
                     let fact = Fact::Response { to: node, response: &response, event };
                     self.record(id, from, fact);
                 }
+                if let Response::ShareFetch(fetched) = &*response {
+                    self.log_for_application(id, node, || What::ShareFetch(fetched.clone()));
+                }
                 let answer = Ok(self.kernel.scratch.responses.unpack(response, Response::None));
                 self.run(node, id, ProcessInput::Other(Input::Answer { call, answer }));
                 return Some(id);
@@ -308,8 +312,10 @@ impl World {
                 if self.recorder.is_on() {
                     self.record_command(id, node, &command);
                 }
+                self.log_for_application(id, node, || What::Call((*command).clone()));
                 if let Some(handed) = Handed::of(&command) {
                     self.checks.ledger.on_handed(node, &handed, self.nodes.now);
+                    self.checks.ledger.keep_names(&command);
                     if self.kernel.check {
                         self.kernel.scratch.handed.push((node, handed));
                     }

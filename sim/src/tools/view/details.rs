@@ -208,8 +208,16 @@ impl ViewModel<'_> {
     /// Returns the field `batches` of a partition.
     pub(super) fn batches(&self, partition: TopicPartition) -> Value {
         let batches = &self.moments.details.batches;
+        let ledger = &self.world.checks.ledger;
+        // The ledger's index has only the batches of current topics.
+        let mut of_deleted_topics = BTreeMap::new();
+        for send in ledger.sends().filter(|send| send.is_deleted && send.partition == partition) {
+            for batch in send.batch.iter().chain(send.rest()) {
+                of_deleted_topics.entry(*batch).or_insert(send);
+            }
+        }
         let one = |batch: &Batch| {
-            let send = self.world.checks.ledger.send_of(partition, &batch.info);
+            let send = ledger.send_of(partition, &batch.info).or(of_deleted_topics.get(&batch.info).copied());
             let acked = send.filter(|send| {
                 matches!(send.outcome, Outcome::Acked(_, Some(_))) && send.became(&batch.info)
             });

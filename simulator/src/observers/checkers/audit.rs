@@ -38,6 +38,7 @@ use super::memory::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use kafka::collections::{Collect, SharedSort};
+use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
@@ -66,6 +67,8 @@ pub struct Audit {
     /// The deleted keys whose tombstone expired before a consumer or consumer group read it. That consumer or group
     /// still holds a value for the key.
     pub missed_tombstones: Vec<MissedTombstone>,
+    /// The readers that have skipped records of each `send()` call with a named record. Empty in a run without a story.
+    pub(crate) skipped_by: BTreeMap<SendId, Vec<String>>,
     /// What has become of the records that a test of a real application has reported.
     ///
     /// Internal: not covered by the compatibility promise.

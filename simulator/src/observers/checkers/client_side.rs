@@ -5,24 +5,15 @@
 //! `auto.offset.reset` has moved looks like skipped records, because `poll` does not report the reset. So there can be
 //! an anomaly although no property is violated. The report then explains it ([`Anomaly::because`]).
 //!
-//! A record is identified by its batch, and a batch by its CRC, which covers everything except offset and leader epoch.
-//! A batch that is written twice is a duplicate.
-//!
-//! Records of transactions that were not committed do not count as missing. Neither do records that retention or
-//! compaction has removed: `unread.rs` reports what readers missed because of them.
-//!
-//! A duplicate is not detected if the producer gave it new sequence numbers.
+//! This file has the kinds of anomaly, and follows the positions of consumers. `anomalies.rs` finds the other anomalies
+//! when the run ends.
 
-use super::ledger::{Outcome, Send};
-use super::memory::committed_log::find;
+use super::anomalies::{self, Found};
 use super::memory::history::History;
-use super::memory::transactions::End;
 use super::{Checks, Violation};
 use crate::base::facts::{Handed, LifeEvent};
 use crate::base::nodes::Nodes;
-use kafka::collections::Collect;
-use kafka::command::{Delivery, SendId};
-use kafka::coordinator::is_internal;
+use kafka::command::Delivery;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -117,23 +108,29 @@ impl Anomaly {
     /// Returns an explanation of how this anomaly, such as a duplicate record, can occur although Kafka behaves
     /// correctly. Returns `None` if one of the property violations in `violations` can account for the anomaly.
     pub fn because(&self, violations: &[Violation]) -> Option<&'static str> {
-        let (properties, why) = self.kind.properties_and_reason();
+        self.kind.because(self.about.len(), self.by_loss, violations)
+    }
+}
+
+impl Kind {
+    /// Explains `count` anomalies of this kind, of which data loss has caused `by_loss`. See [`Anomaly::because`].
+    pub(super) fn because(
+        self,
+        count: usize,
+        by_loss: usize,
+        violations: &[Violation],
+    ) -> Option<&'static str> {
+        let (properties, why) = self.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
-        let why = match (self.kind, self.by_loss) {
-            (Kind::LostWrite, 0) => {
-                "the consumer started after the record, or auto.offset.reset moved it past the record"
-            }
+        let why = match (self, by_loss) {
+            (Kind::LostWrite, 0) => "consumers started after the record, or their position moved past it",
             (_, 0) => why,
-            (Kind::LostWrite, all) if all == self.about.len() => {
-                "the record was lost, and the settings allow that loss"
-            }
-            (Kind::Unseen, all) if all == self.about.len() => {
-                "the record was lost before any consumer read it"
-            }
+            (Kind::LostWrite, all) if all == count => "the record was lost, and the settings allow that loss",
+            (Kind::Unseen, all) if all == count => "the record was lost before any consumer read it",
             (Kind::Unseen, _) => {
                 "no consumer has read the records yet, or they were lost before any consumer read them"
             }
-            (Kind::NonmonotonicSend, all) if all == self.about.len() => {
+            (Kind::NonmonotonicSend, all) if all == count => {
                 "an earlier record was lost, and its offset was reused"
             }
             (Kind::NonmonotonicSend, _) => {
@@ -152,8 +149,8 @@ pub(super) struct ClientSide {
     /// Each consumer's position after its last poll. A seek, an assignment or a rebalance clears it.
     positions: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
     /// The highest position that any consumer has reached in each partition.
-    read_to: Arc<BTreeMap<TopicPartition, Offset>>,
-    found: Arc<BTreeSet<(Kind, TopicPartition, Offset)>>,
+    pub read_to: Arc<BTreeMap<TopicPartition, Offset>>,
+    pub found: Arc<BTreeSet<(Kind, TopicPartition, Offset)>>,
 }
 
 impl ClientSide {
@@ -187,16 +184,8 @@ impl ClientSide {
         }
     }
 
-    /// Looks for anomalies, such as skipped or repeated records, when a consumer returns a result (`Delivery`) to its
-    /// application. If the consumer received a different record at an offset that was read earlier, the argument
-    /// `differs` holds that offset.
-    pub(super) fn on_delivery(
-        &mut self,
-        node: NodeId,
-        delivery: &Delivery,
-        differs: Option<Offset>,
-        history: &History,
-    ) {
+    /// Looks for skipped or repeated offsets when a consumer returns a result to its application.
+    pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, history: &History) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
                 let read_to = Arc::make_mut(&mut self.read_to).entry(*partition).or_insert(*position);
@@ -204,9 +193,6 @@ impl ClientSide {
                 let previous = Arc::make_mut(&mut self.positions).insert((node, *partition), *position);
                 let mut found =
                     |kind, offset| Arc::make_mut(&mut self.found).insert((kind, *partition, offset));
-                if let Some(offset) = differs {
-                    found(Kind::InconsistentOffsets, offset);
-                }
                 match previous {
                     Some(previous) if *from > previous => drop(found(Kind::PollSkip, previous)),
                     Some(previous) if *from < previous => drop(found(Kind::NonmonotonicPoll, *from)),
@@ -240,131 +226,21 @@ pub(super) fn own_seek(node: NodeId, delivery: &Delivery, nodes: &Nodes) -> Opti
     nodes.member(node)?.application.retries_from(partition, from).then_some(Handed::Position(partition))
 }
 
-/// The records that show one kind of anomaly, such as being skipped by a consumer.
-///
-/// - Key: the id of the record's `send()` call (if known), its partition and its offset.
-/// - Value: the record's label in the report, and whether data loss caused the anomaly.
-type Found = BTreeMap<(Option<SendId>, TopicPartition, Offset), (String, bool)>;
-
 /// Returns the anomalies that the clients have observed by the end of a run.
 pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
-    let Checks { history, ledger, client_side, .. } = checks;
-    let mut all: BTreeMap<Kind, Found> = BTreeMap::new();
-    let own = history.partitions().filter(|partition| !is_internal(partition.topic.name()));
-    let is_only_one = own.take(2).count() == 1;
-    let mut report = |kind, (partition, offset): (TopicPartition, Offset), send: Option<&Send>, by_loss| {
-        let name = match send {
-            Some(send) if send.is_named() || is_only_one => send.called_at(offset),
-            // In the report, identify the record by partition and offset. An offset alone is ambiguous when there are
-            // several partitions.
-            Some(_) => format!("{partition} #{offset}"),
-            None => format!("{partition} offset {offset}"),
-        };
-        let found = all.entry(kind).or_default();
-        found.insert((send.map(|send| send.id), partition, offset), (name, by_loss));
+    let anomaly = |found: Found<'_>| Anomaly {
+        kind: found.kind,
+        about: found.labels().collect(),
+        by_loss: found.by_loss(),
     };
-    for (kind, partition, offset) in client_side.found.iter() {
-        report(*kind, (*partition, *offset), None, false);
-    }
-    // Group the offsets of the batches that consumers have read by partition and by CRC. A CRC with several offsets may
-    // indicate a duplicate batch.
-    let mut read: BTreeMap<TopicPartition, BTreeMap<u32, Vec<Offset>>> = BTreeMap::new();
-    for partition in client_side.read_to.keys() {
-        let by_crc = read.entry(*partition).or_default();
-        for one in history.get(*partition).into_iter().flat_map(|committed_log| committed_log.reads.iter()) {
-            by_crc.entry(one.crc).or_default().push(one.base_offset);
-        }
-        for (crc, offsets) in by_crc.iter().filter(|(_, offsets)| offsets.len() > 1) {
-            let sends = offsets.iter().filter_map(|offset| ledger.sent_as(*partition, (*offset, *crc)));
-            let sends: Vec<&Send> = sends.collect();
-            // Report a duplicate only if the copies came from the same `send()` call. Different calls can produce
-            // identical batches.
-            if sends.windows(2).all(|pair| pair[0].id == pair[1].id) {
-                report(Kind::Duplicate, (*partition, offsets[1]), sends.first().copied(), false);
-            }
-        }
-    }
-    let mut gone = LostBatches { history, dropped: BTreeMap::new() };
-    let mut last: BTreeMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = BTreeMap::new();
-    // Several producers can share the `client.id` of an external client, so its batches have no common order.
-    for send in ledger.sends().filter(|send| !send.is_external()) {
-        let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
-        let mut report = |kind, named, by_loss| {
-            (0..send.sends() as i64)
-                .for_each(|more| report(kind, (send.partition, offset + more), named, by_loss));
-        };
-        let before = last.entry((send.producer, send.partition, send.is_deleted)).or_insert((offset, send));
-        if offset < before.0 {
-            report(Kind::NonmonotonicSend, Some(send), gone.has(before.1));
-        }
-        if offset >= before.0 {
-            *before = (offset, send);
-        }
-        let (Some(read), false) = (read.get(&send.partition), send.is_deleted) else { continue };
-        let transaction = ledger.transactions.of(send.id);
-        if transaction.is_some_and(|transaction| transaction.end != End::Committed) {
-            continue;
-        }
-        let is_removed =
-            |batch| history.cleanups.get(send.partition).is_some_and(|cleanup| cleanup.has_touched(&batch));
-        if is_read(send, read) || send.batch.is_some_and(is_removed) {
-            continue;
-        }
-        let at_its_place = |(crc, offsets): (&u32, &Vec<Offset>)| {
-            send.batch.is_some_and(|own| own.crc != *crc && offsets.contains(&own.base_offset))
-        };
-        if read.iter().any(at_its_place) {
-            report(Kind::InconsistentOffsets, None, false);
-        }
-        let is_passed = offset < client_side.read_to[&send.partition];
-        report(if is_passed { Kind::LostWrite } else { Kind::Unseen }, Some(send), gone.has(send));
-    }
-    let anomaly = |(kind, found): (Kind, Found)| {
-        let by_loss = found.values().filter(|(_, by_loss)| *by_loss).count();
-        Anomaly { kind, about: found.into_values().map(|(name, _)| name).collect(), by_loss }
-    };
-    all.into_iter().map(anomaly).collect()
+    anomalies::all(checks).into_iter().map(anomaly).collect()
 }
 
 /// Returns the number of duplicated records and the number of reordered records that clients have observed. A record
 /// that reuses the offset of a lost record does not count as reordered.
 pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
-    let all = anomalies(checks);
-    let count = |kind: Kind| {
-        let of_kind = all.iter().filter(|anomaly| anomaly.kind == kind);
-        of_kind.map(|anomaly| (anomaly.about.len() - anomaly.by_loss) as u64).sum()
-    };
-    (count(Kind::Duplicate), count(Kind::NonmonotonicSend))
-}
-
-/// Determines whether the batch of a `send()` call is lost. A batch is lost if the partition's leader lacks it, unless
-/// it is below the leader's log start offset. Without a leader, a batch is lost if it was removed from any replica's
-/// log.
-struct LostBatches<'a> {
-    history: &'a History,
-    dropped: BTreeMap<TopicPartition, BTreeSet<(Offset, u32)>>,
-}
-
-impl LostBatches<'_> {
-    fn has(&mut self, send: &Send) -> bool {
-        let (Some(batch), Some(committed_log)) = (send.batch, self.history.get(send.partition)) else {
-            return false;
-        };
-        if let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) {
-            return leader.start <= batch.last_offset
-                && find(&leader.batches, batch.base_offset) != Some(&batch);
-        }
-        let dropped = self.dropped.entry(send.partition).or_insert_with(|| {
-            committed_log.drops.iter().map(|drop| (drop.batch.base_offset, drop.batch.crc)).collect_set()
-        });
-        dropped.contains(&(batch.base_offset, batch.crc))
-    }
-}
-
-/// Returns whether any consumer has received the batch that contains the records of a `send()` call. Also returns true
-/// if the simulator does not know which batch contains those records.
-fn is_read(send: &Send, read: &BTreeMap<u32, Vec<Offset>>) -> bool {
-    send.batch.is_none_or(|batch| read.contains_key(&batch.crc))
+    let disorder = anomalies::nonmonotonic_sends(checks);
+    (anomalies::duplicates(checks).count() as u64, (disorder.count() - disorder.by_loss()) as u64)
 }
 
 #[cfg(test)]
@@ -391,17 +267,17 @@ mod tests {
     fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
         let (reader, partition) = (NodeId(5), TopicPartition::new("t", 0));
         let mut side = ClientSide::default();
-        side.on_delivery(reader, &polled(0, 3), None, &History::default());
-        side.on_delivery(reader, &polled(3, 5), None, &History::default());
+        side.on_delivery(reader, &polled(0, 3), &History::default());
+        side.on_delivery(reader, &polled(3, 5), &History::default());
         assert_eq!((kinds(&side), side.read_to[&partition]), (vec![], Offset(5)));
         side.on_handed(reader, &Handed::Position(partition));
-        side.on_delivery(reader, &polled(9, 10), None, &History::default());
-        side.on_delivery(NodeId(6), &polled(2, 3), None, &History::default());
+        side.on_delivery(reader, &polled(9, 10), &History::default());
+        side.on_delivery(NodeId(6), &polled(2, 3), &History::default());
         assert_eq!(kinds(&side), [], "one consumer did a seek, and the other has just started");
-        side.on_delivery(reader, &polled(8, 9), None, &History::default());
+        side.on_delivery(reader, &polled(8, 9), &History::default());
         assert_eq!(kinds(&side), [Kind::NonmonotonicPoll]);
-        side.on_delivery(reader, &polled(11, 12), Some(Offset(11)), &History::default());
-        assert_eq!(kinds(&side), [Kind::PollSkip, Kind::NonmonotonicPoll, Kind::InconsistentOffsets]);
+        side.on_delivery(reader, &polled(11, 12), &History::default());
+        assert_eq!(kinds(&side), [Kind::PollSkip, Kind::NonmonotonicPoll]);
     }
 
     #[test]

@@ -2,19 +2,22 @@
 //! them.
 //!
 //! The statistics count the distinct records read. They also count the records that the same group or standalone
-//! consumer received more than once.
-//!
-//! A record is identified by its partition, offset and leader epoch, because no leader writes two records at one
-//! offset. Message formats before v2 have no leader epoch. With those formats, a new record at the offset of a lost
-//! record counts as the same record.
+//! consumer received more than once. `numbering.rs` says which records are the same.
 
+use super::ledger::{Ledger, Send};
+use super::memory::history::History;
+use super::numbering::{Number, Numbering, Received};
 use super::spans::Spans;
 use crate::base::nodes::Nodes;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::consumer::record_ranges;
-use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
+use kafka::era::Era;
+use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::log::partition_log::BatchInfo;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The totals of all consumers in a run.
@@ -22,8 +25,7 @@ use std::sync::Arc;
 pub struct Consumed {
     /// The number of records that `poll` returned. A record that was returned several times is counted each time.
     pub records: u64,
-    /// The offsets that `poll` returned, by partition and leader epoch.
-    read: Arc<BTreeMap<(TopicPartition, LeaderEpoch), Read>>,
+    partitions: Arc<BTreeMap<TopicPartition, Reads>>,
     /// The number of successful offset commits.
     pub commits: u64,
     /// The number of failed offset commits, by Kafka's name of the error.
@@ -32,92 +34,148 @@ pub struct Consumed {
     pub failed_polls: Arc<BTreeMap<String, u64>>,
     /// The number of transaction calls that threw, by call and exception.
     pub failed_calls: Arc<BTreeMap<String, u64>>,
-    /// The number of records read from topics that were later deleted, and how many of them were read more than once.
-    of_deleted: (u64, u64),
+}
+
+/// The records that `poll` has returned from one partition.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Reads {
+    pub numbering: Numbering,
+    /// The records that any reader has received.
+    pub once: Spans<Number>,
+    /// The records that some reader has received more than once.
+    again: Spans<Number>,
+    pub by_reader: BTreeMap<Reader, Spans<Number>>,
+    /// The offset after the highest one that each reader has received from the current topic.
+    read_to: BTreeMap<Reader, Offset>,
+}
+
+/// A result that a client has given to its application.
+#[derive(Copy, Clone)]
+pub(super) struct Delivered<'a> {
+    pub node: NodeId,
+    pub delivery: &'a Delivery,
+    pub is_of_deleted_topic: bool,
+}
+
+/// Consecutive records of one batch that `poll` has returned.
+pub(super) struct Returned {
+    pub offsets: Range<Offset>,
+    pub first_number: Number,
+    /// The batch as it was before compaction.
+    pub batch: BatchInfo,
 }
 
 impl Consumed {
     /// Returns two counts: the distinct records read, and the records that the same group or consumer received more
     /// than once.
     pub fn distinct(&self) -> (u64, u64) {
-        self.read
-            .values()
-            .fold(self.of_deleted, |(once, again), read| (once + read.once.count, again + read.again.count))
+        let all = self.partitions.values();
+        all.fold((0, 0), |(once, again), reads| (once + reads.once.len(), again + reads.again.len()))
+    }
+
+    pub(super) fn of(&self, partition: TopicPartition) -> Option<&Reads> {
+        self.partitions.get(&partition)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = (TopicPartition, &Reads)> {
+        self.partitions.iter().map(|(partition, reads)| (*partition, reads))
     }
 
     /// Returns the offset after the highest offset of a partition that a reader has received.
     pub(super) fn read_to(&self, partition: TopicPartition, reader: &Reader) -> Option<Offset> {
-        let of_partition =
-            self.read.range((partition, LeaderEpoch::NONE)..=(partition, LeaderEpoch(i32::MAX)));
-        of_partition.filter_map(|(_, read)| Some(read.by_reader.get(reader)?.spans.last()?.1)).max()
+        self.partitions.get(&partition)?.read_to.get(reader).copied()
     }
 
-    /// Moves a deleted partition's counts of records read into `of_deleted`, the totals for deleted topics. This keeps
-    /// them apart from the counts of a new topic with the same name. Such a topic reuses the offsets and leader epochs.
+    /// Forgets the offsets of a deleted partition, because a new topic with the same name uses them again.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        let (once, again) = &mut self.of_deleted;
-        Arc::make_mut(&mut self.read).retain(|(of, _), read| {
-            if *of == partition {
-                (*once, *again) = (*once + read.once.count, *again + read.again.count);
-            }
-            *of != partition
-        });
+        let reads = Arc::make_mut(&mut self.partitions).entry(partition).or_default();
+        reads.numbering.incarnation += 1;
+        reads.read_to.clear();
     }
 
-    /// Counts records that a consumer received from a deleted topic. They are counted separately from the records of a
-    /// new topic with the same name.
-    pub(super) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
-        let of_current_topics = std::mem::take(&mut self.read);
-        self.on_delivery(node, delivery, nodes);
-        self.of_deleted = self.distinct();
-        self.read = of_current_topics;
+    /// Called when the run ends. Finds the acknowledged records that consumers have received only as a copy at another
+    /// offset. `on_disk` reads a partition's batches from a node's disk.
+    pub(crate) fn find_unread_copies(
+        &mut self,
+        history: &History,
+        ledger: &Ledger,
+        on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
+    ) {
+        for (partition, reads) in Arc::make_mut(&mut self.partitions) {
+            let leader =
+                history.get(*partition).and_then(|log| Some(log.replicas[log.current_leader()?].node));
+            let leader_log = || leader.map_or(Vec::new(), |leader| on_disk(leader, *partition));
+            reads.numbering.add_unread_copies(*partition, ledger, leader_log);
+        }
     }
 
-    pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
-        let era = &nodes.slot(node).era;
-        let threw = match delivery {
-            Delivery::Polled { partition, from, position, batches, .. } => {
-                let reader = Reader::on(node, nodes);
-                let read = Arc::make_mut(&mut self.read);
-                for batch in batches {
-                    let header = &batch.header;
-                    let (start, end) = (header.base_offset.max(*from), header.next_offset().min(*position));
-                    // Compaction leaves offsets without a record.
-                    for offsets in record_ranges(batch, start).take_while(|offsets| offsets.start < end) {
-                        let start = offsets.start;
-                        let end = offsets.end.min(end);
-                        let records = (end - start) as u64;
-                        self.records += records;
-                        read.entry((*partition, header.partition_leader_epoch))
-                            .or_default()
-                            .add(&reader, start, end, records);
-                    }
-                }
-                return;
+    /// Counts a result. If it is that of a `poll`, returns the records with their numbers.
+    pub(super) fn on_delivery(
+        &mut self,
+        Delivered { node, delivery, is_of_deleted_topic }: Delivered<'_>,
+        history: &History,
+        ledger: &Ledger,
+        nodes: &Nodes,
+    ) -> Vec<Returned> {
+        let Delivery::Polled { partition, from, position, ref batches, .. } = *delivery else {
+            self.count_call(delivery, &nodes.slot(node).era);
+            return Vec::new();
+        };
+        let reader = Reader::on(node, nodes);
+        let reads = Arc::make_mut(&mut self.partitions).entry(partition).or_default();
+        let cleanup = history.cleanups.get(partition);
+        let mut returned = Vec::with_capacity(batches.len());
+        for batch in batches {
+            let stored = BatchInfo::of(&batch.header);
+            let original = cleanup.map_or(stored, |cleanup| cleanup.original(&stored));
+            let received = Received { partition, batch, original, is_of_deleted_topic };
+            // Compaction leaves offsets without a record.
+            for offsets in record_ranges(batch, from).take_while(|offsets| offsets.start < position) {
+                let offsets = offsets.start..offsets.end.min(position);
+                let count = offsets.end - offsets.start;
+                let first_number = reads.numbering.on_returned(&received, offsets.clone(), ledger);
+                reads.add(&reader, first_number..first_number + count);
+                self.records += count as u64;
+                returned.push(Returned { offsets, first_number, batch: original });
             }
+        }
+        if let Some(last) = returned.last().filter(|_| !is_of_deleted_topic) {
+            let read_to = reads.read_to.entry(reader).or_default();
+            *read_to = last.offsets.end.max(*read_to);
+        }
+        returned
+    }
+
+    fn count_call(&mut self, delivery: &Delivery, era: &Era) {
+        let (failed, error) = match delivery {
             Delivery::Committed { result: Ok(()), .. } => {
                 self.commits += 1;
                 return;
             }
             Delivery::Committed { result: Err(error), .. } => {
-                *Arc::make_mut(&mut self.failed_commits).entry(error.name(era).to_owned()).or_default() += 1;
-                return;
+                (&mut self.failed_commits, error.name(era).to_owned())
             }
             Delivery::Transaction { call, result: Err(error) } => {
-                let threw = format!("{}: {}", call.name(), error.name(era));
-                *Arc::make_mut(&mut self.failed_calls).entry(threw).or_default() += 1;
-                return;
+                (&mut self.failed_calls, format!("{}: {}", call.name(), error.name(era)))
             }
-            Delivery::OffsetOutOfRange { position: Offset::NONE, .. } => {
-                "NoOffsetForPartitionException".to_owned()
-            }
-            Delivery::OffsetOutOfRange { .. } => "OffsetOutOfRangeException".to_owned(),
-            Delivery::LogTruncated { .. } => "LogTruncationException".to_owned(),
-            Delivery::Rebalanced(RebalanceEvent::Threw(exception)) => exception.clone(),
-            Delivery::Rebalanced(RebalanceEvent::Refused(error)) => error.of_client().name(era).to_owned(),
-            _ => return,
+            _ => match exception_of_poll(delivery, era) {
+                Some(exception) => (&mut self.failed_polls, exception.to_owned()),
+                None => return,
+            },
         };
-        *Arc::make_mut(&mut self.failed_polls).entry(threw).or_default() += 1;
+        *Arc::make_mut(failed).entry(error).or_default() += 1;
+    }
+}
+
+/// Returns the name of the exception, if a result is that `poll` has thrown one.
+pub(super) fn exception_of_poll<'a>(delivery: &'a Delivery, era: &Era) -> Option<&'a str> {
+    match delivery {
+        Delivery::OffsetOutOfRange { position: Offset::NONE, .. } => Some("NoOffsetForPartitionException"),
+        Delivery::OffsetOutOfRange { .. } => Some("OffsetOutOfRangeException"),
+        Delivery::LogTruncated { .. } => Some("LogTruncationException"),
+        Delivery::Rebalanced(RebalanceEvent::Threw(exception)) => Some(exception),
+        Delivery::Rebalanced(RebalanceEvent::Refused(error)) => Some(error.of_client().name(era)),
+        _ => None,
     }
 }
 
@@ -147,29 +205,35 @@ impl Reader {
     }
 }
 
-/// The offsets that consumers have read in one partition, for the records of one leader epoch. Also tracks which of
-/// those offsets were read more than once.
-#[derive(Clone, Default, Debug)]
-struct Read {
-    once: Spans,
-    again: Spans,
-    by_reader: BTreeMap<Reader, Spans>,
-}
-
-impl Read {
-    /// Updates the counts of consumed records after a consumer or group (`reader`) has received records from the offset
-    /// range `start..end`. `records` is the number of records that it received.
-    fn add(&mut self, reader: &Reader, start: Offset, end: Offset, records: u64) {
+impl Reads {
+    fn add(&mut self, reader: &Reader, numbers: Range<Number>) {
         if !self.by_reader.contains_key(reader) {
             self.by_reader.insert(reader.clone(), Spans::default());
         }
-        let own =
-            self.by_reader.get_mut(reader).expect("the group or consumer was just inserted into the map");
-        for (from, to) in own.common(start, end) {
-            self.again.add(from, to, records.min((to - from) as u64));
+        let own = self.by_reader.get_mut(reader).expect("the reader was just inserted");
+        for (from, to) in own.common(numbers.start, numbers.end) {
+            self.again.add(from, to);
         }
-        own.add(start, end, records);
-        self.once.add(start, end, records);
+        own.add(numbers.start, numbers.end);
+        self.once.add(numbers.start, numbers.end);
+    }
+
+    /// Returns the parts of a `send()` call's `offsets` whose records are not among `records`.
+    pub fn absent_from(
+        &self,
+        records: &Spans<Number>,
+        send: &Send,
+        offsets: Range<Offset>,
+    ) -> Vec<Range<Offset>> {
+        let mut present = Spans::default();
+        for batch in send.batch.iter().chain(send.rest()).filter_map(|batch| self.numbering.get(batch)) {
+            let first = batch.number_at(offsets.start.max(batch.offsets.start));
+            let end = batch.number_at(offsets.end.min(batch.offsets.end));
+            for (from, to) in if first < end { records.common(first, end) } else { Vec::new() } {
+                present.add(batch.offset_of(from), batch.offset_of(to));
+            }
+        }
+        present.missing(offsets.start, offsets.end).into_iter().map(|(from, to)| from..to).collect()
     }
 }
 
@@ -179,31 +243,16 @@ mod tests {
 
     #[test]
     fn a_record_counts_once_however_often_it_is_read() {
-        let mut read = Read::default();
-        let mut add = |start, end| {
-            read.add(&Reader::Alone(NodeId(7)), Offset(start), Offset(end), (end - start) as u64);
-            (read.once.count, read.again.count)
+        let mut reads = Reads::default();
+        let mut add = |node, numbers| {
+            reads.add(&Reader::Alone(NodeId(node)), numbers);
+            (reads.once.len(), reads.again.len())
         };
-        assert_eq!(add(0, 5), (5, 0));
-        assert_eq!(add(10, 12), (7, 0));
-        assert_eq!(add(4, 11), (12, 2), "the records at 4 and 10 are read again");
-        assert_eq!(add(0, 12), (12, 12), "all records have been read twice");
-        assert_eq!(add(12, 13), (13, 12));
-        assert_eq!(read.once.spans, [(Offset(0), Offset(13))]);
-    }
-
-    #[test]
-    fn a_compacted_log_has_fewer_records_than_offsets() {
-        let mut read = Read::default();
-        for reader in [Reader::Alone(NodeId(7)), Reader::Group("a group".into()), Reader::Alone(NodeId(8))] {
-            read.add(&reader, Offset(0), Offset(10), 3);
-            assert_eq!(
-                (read.once.count, read.again.count),
-                (3, 0),
-                "different readers do not repeat each other"
-            );
-        }
-        read.add(&Reader::Alone(NodeId(7)), Offset(0), Offset(10), 3);
-        assert_eq!((read.once.count, read.again.count), (3, 3));
+        assert_eq!(add(7, 0..5), (5, 0));
+        assert_eq!(add(8, 0..5), (5, 0), "different readers do not repeat each other");
+        assert_eq!(add(7, 10..12), (7, 0));
+        assert_eq!(add(7, 4..11), (12, 2), "the records 4 and 10 are read again");
+        assert_eq!(add(7, 0..12), (12, 12), "all records have been read twice");
+        assert_eq!(add(7, 12..13), (13, 12));
     }
 }

@@ -7,6 +7,7 @@
 //!    that topic and not the log of the new topic. For such a response, only the properties that need no log are
 //!    checked.
 
+use super::consumed::Delivered;
 use super::ledger::{Ledger, Outcome, Send};
 use super::memory::committed_log::{CommittedLog, holding};
 use super::memory::history::History;
@@ -45,7 +46,7 @@ impl Checks {
             self.ledger.topic_is_deleted(partition);
             self.consumed.topic_is_deleted(partition);
             self.readers.topic_is_deleted(partition);
-            self.consumption.topic_is_deleted(partition);
+            self.consumption.topic_is_deleted(partition, nodes.now);
             self.client_side.topic_is_deleted(partition);
             self.no_silent_gap.topic_is_deleted(partition);
             self.reset_for_cause.topic_is_deleted(partition);
@@ -80,7 +81,9 @@ impl Checks {
         if let Delivery::Acked { send, base_offset, .. } = delivery {
             self.ledger.acked_by_deleted_topic(*send, partition, Outcome::Acked(at, *base_offset));
         }
-        self.consumed.on_delivery_of_deleted_topic(node, delivery, nodes);
+        let delivered = Delivered { node, delivery, is_of_deleted_topic: true };
+        let returned = self.consumed.on_delivery(delivered, &self.history, &self.ledger, nodes);
+        self.consumption.on_delivery(delivered, returned, &self.history, &self.ledger, nodes);
         self.no_silent_gap.on_delivery_of_deleted_topic(node, delivery);
         self.reset_for_cause.forget(node, partition);
         let Checks { history, ledger, force, definite_error, .. } = self;

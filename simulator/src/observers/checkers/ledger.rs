@@ -180,6 +180,8 @@ pub struct Ledger {
     /// The number of `send()` calls for each topic and first record. A record is identified by its value if that is
     /// short text, and otherwise by its size.
     alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
+    /// The names of all records of each `send()` call that has several named records.
+    names: Arc<BTreeMap<SendId, Vec<RecordName>>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.

@@ -26,6 +26,7 @@
 //! recomputation from scratch ([`full`]). The [`audit`] determines the final state of every record. [`client_side`]
 //! finds the anomalies that clients alone could observe.
 
+pub(crate) mod anomalies;
 pub mod audit;
 pub mod client_side;
 pub mod consumed;
@@ -39,6 +40,7 @@ pub mod ledger;
 mod list;
 pub mod memory;
 pub(crate) mod not_judged;
+mod numbering;
 mod owed_responses;
 pub mod properties;
 mod quorum_change;
@@ -55,6 +57,7 @@ mod unread;
 use crate::base::facts::{EventId, Handed, LifeEvent, Observed};
 use crate::base::nodes::{Nodes, Process};
 use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
+use consumed::Delivered;
 use from_scratch::full;
 use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
@@ -363,7 +366,8 @@ impl Checks {
         if !self.on {
             for (node, delivery) in observed.deliveries {
                 self.ledger.on_delivery(*node, delivery, observed.at, &self.history);
-                self.consumed.on_delivery(*node, delivery, nodes);
+                let delivered = Delivered { node: *node, delivery, is_of_deleted_topic: false };
+                self.consumed.on_delivery(delivered, &self.history, &self.ledger, nodes);
             }
             return;
         }
@@ -554,11 +558,12 @@ impl Checks {
                 no_silent_gap.on_handed(*node, &seek);
                 reset_for_cause.on_handed(*node, &seek);
                 client_side.on_handed(*node, &seek);
+                consumption.on_handed(*node, &seek, nodes);
             }
             let mut context = Context { at, event, nodes, ledger, force, findings };
             read_below_high_watermark::on_delivery(*node, delivery, history, &mut context);
-            let differs = offset_unique::on_delivery(*node, delivery, history, &mut context);
-            client_side.on_delivery(*node, delivery, differs, history);
+            offset_unique::on_delivery(*node, delivery, history, &mut context);
+            client_side.on_delivery(*node, delivery, history);
             consistent_read::on_delivery(delivery, history, &mut context);
             no_silent_gap.on_delivery(*node, delivery, history, &mut context);
             reset_for_cause.on_delivery(*node, delivery, history, &mut context);
@@ -572,8 +577,10 @@ impl Checks {
             at_least_once.on_delivery(*node, &received[index].1, history, nodes);
             ledger.on_delivery(*node, delivery, at, history);
             readers.on_delivery(*node, &received[index].1, history, consumed, nodes);
-            consumed.on_delivery(*node, &received[index].1, nodes);
-            consumption.on_delivery(*node, &received[index].1, history, ledger, nodes);
+            let delivered =
+                Delivered { node: *node, delivery: &received[index].1, is_of_deleted_topic: false };
+            let returned = consumed.on_delivery(delivered, history, ledger, nodes);
+            consumption.on_delivery(delivered, returned, history, ledger, nodes);
             let mut context = Context { at, event, nodes, ledger, force, findings };
             acked_durable::on_delivery(delivery, history, &mut context);
             producer_order::on_delivery(*node, delivery, history, &mut context);

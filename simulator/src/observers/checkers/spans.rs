@@ -1,28 +1,37 @@
-//! A set of offsets that is stored as ranges.
+//! A set of offsets or record numbers that is stored as ranges.
 
 use kafka::ids::Offset;
+use std::ops::Sub;
 
-/// A set of offsets, stored as sorted ranges with gaps between them. Also holds the total number of records at those
-/// offsets.
+/// A set of offsets or record numbers, stored as sorted ranges with gaps between them.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Spans {
-    pub spans: Vec<(Offset, Offset)>,
-    pub count: u64,
+pub(super) struct Spans<T = Offset> {
+    spans: Vec<(T, T)>,
 }
 
-impl Spans {
-    /// Returns the intersection of the offset range `start..end` with this set of offsets, as a list of ranges.
-    pub fn common(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
+impl<T: Copy + Ord + Sub<Output = i64>> Spans<T> {
+    /// Returns the number of elements.
+    pub fn len(&self) -> u64 {
+        self.spans.iter().map(|(from, to)| (*to - *from) as u64).sum()
+    }
+
+    pub fn ranges(&self) -> &[(T, T)] {
+        &self.spans
+    }
+
+    pub fn contains(&self, element: T) -> bool {
+        self.next_missing(element) != element
+    }
+
+    /// Returns the intersection of the range `start..end` with this set, as a list of ranges.
+    pub fn common(&self, start: T, end: T) -> Vec<(T, T)> {
         let first = self.spans.partition_point(|(_, to)| *to <= start);
         let inside = self.spans[first..].iter().take_while(|(from, _)| *from < end);
         inside.map(|(from, to)| ((*from).max(start), (*to).min(end))).collect()
     }
 
-    /// Adds the offset range `start..end`, which contains `records` records. Records in ranges that were added earlier
-    /// are not counted again.
-    pub fn add(&mut self, start: Offset, end: Offset, records: u64) {
-        let known: u64 = self.common(start, end).iter().map(|(from, to)| (*to - *from) as u64).sum();
-        self.count += records.saturating_sub(known);
+    /// Adds the range `start..end`.
+    pub fn add(&mut self, start: T, end: T) {
         let first = self.spans.partition_point(|(_, to)| *to < start);
         let touched = self.spans[first..].iter().take_while(|(from, _)| *from <= end).count();
         let touching = &self.spans[first..first + touched];
@@ -31,8 +40,8 @@ impl Spans {
         self.spans.splice(first..first + touched, [(from, to)]);
     }
 
-    /// Returns the parts of the offset range `start..end` that are not in this set.
-    pub fn missing(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
+    /// Returns the parts of the range `start..end` that are not in this set.
+    pub fn missing(&self, start: T, end: T) -> Vec<(T, T)> {
         let (mut missing, mut next) = (Vec::new(), start);
         for (from, to) in self.common(start, end).into_iter().chain([(end, end)]) {
             if next < from {
@@ -43,14 +52,14 @@ impl Spans {
         missing
     }
 
-    /// Returns the lowest offset from `offset` on that is not in this set.
-    pub fn next_missing(&self, offset: Offset) -> Offset {
-        let span = self.spans.get(self.spans.partition_point(|(_, to)| *to <= offset));
-        span.filter(|(from, _)| *from <= offset).map_or(offset, |(_, to)| *to)
+    /// Returns the lowest element from `start` on that is not in this set.
+    pub fn next_missing(&self, start: T) -> T {
+        let span = self.spans.get(self.spans.partition_point(|(_, to)| *to <= start));
+        span.filter(|(from, _)| *from <= start).map_or(start, |(_, to)| *to)
     }
 
-    /// Removes the offset range `start..end`. The number of records does not change.
-    pub fn remove(&mut self, start: Offset, end: Offset) {
+    /// Removes the range `start..end`.
+    pub fn remove(&mut self, start: T, end: T) {
         let first = self.spans.partition_point(|(_, to)| *to <= start);
         let touched = self.spans[first..].iter().take_while(|(from, _)| *from < end).count();
         let touching = self.spans[first..first + touched].iter();
@@ -67,8 +76,8 @@ mod tests {
     #[test]
     fn missing_offsets_lie_before_between_and_after_the_spans() {
         let mut set = Spans::default();
-        set.add(Offset(2), Offset(4), 2);
-        set.add(Offset(6), Offset(9), 3);
+        set.add(Offset(2), Offset(4));
+        set.add(Offset(6), Offset(9));
         let missing = |set: &Spans, start, end| -> Vec<_> {
             set.missing(Offset(start), Offset(end)).iter().map(|(from, to)| (from.0, to.0)).collect()
         };

@@ -150,7 +150,7 @@ impl Checks {
             for (&(offset, crc), _) in cleanup.compacted.range((offsets.start, 0)..(offsets.end, 0)) {
                 let batch = send.batch.iter().chain(send.rest()).find(|batch| batch.crc == crc);
                 if batch.is_some_and(|batch| !self.history.leader_stores(send.partition, batch, offset)) {
-                    removed.add(offset, offset + 1, 0);
+                    removed.add(offset, offset + 1);
                 }
             }
         }
@@ -176,7 +176,7 @@ impl Checks {
 
     /// Returns the offset ranges that each reader has skipped because records were deleted. The result includes deleted
     /// offsets that a reader has yet to skip. Each range is paired with the log start offset at the time of the skip.
-    fn missed_offsets(
+    pub(super) fn missed_offsets(
         &self,
         partition: TopicPartition,
         nodes: &Nodes,

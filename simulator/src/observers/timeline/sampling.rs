@@ -97,6 +97,9 @@ impl Timeline {
         context: TimelineContext<'_>,
         is_wanted: fn(&str) -> bool,
     ) {
+        if !context.metrics.is_on() {
+            return;
+        }
         for name in context.metrics.names(context.nodes, node).into_iter().filter(|name| is_wanted(name)) {
             let value = context.metrics.of(context.nodes, node, name).unwrap_or(Value(None));
             self.metrics.entry((node, name)).or_default().set(event, value);

@@ -1,6 +1,6 @@
 //! The table that is printed at the end of a run. It shows the final state of every produced record.
 
-use super::layout::wrapped;
+use super::layout::{few, wrapped};
 use super::paint::Paint;
 use super::story::width;
 use crate::observers::checkers::audit::{Audit, AuditedRecord, RecordFate, RemovalCause};
@@ -32,8 +32,9 @@ pub fn rows(audit: &Audit) -> Vec<[String; 4]> {
     // To keep the table short, lost records that are not identified by their value (such as `m1`) can share a row. They
     // must have the same partition, the same brokers with a copy, and the same final state.
     let mut nameless: Vec<(usize, Vec<AuditedRecord>)> = Vec::new();
-    for record in
-        audit.records.all().filter(|record| named(record) || matches!(record.fate, RecordFate::Lost { .. }))
+    let all = audit.records.ids().zip(audit.records.all());
+    for (send, record) in
+        all.filter(|(_, record)| named(record) || matches!(record.fate, RecordFate::Lost { .. }))
     {
         let copies = match (&record.copies[..], record.batch) {
             ([], _) => "no copy".to_owned(),
@@ -86,7 +87,10 @@ pub fn rows(audit: &Audit) -> Vec<[String; 4]> {
         let offsets = record.offsets().filter(|_| is_kept);
         let accounts = audit.shares.iter().filter(|account| account.partition == record.partition);
         let shared = accounts.filter_map(|account| super::share_lines::fate_of(account, offsets.clone()?));
-        let fate = std::iter::once(fate).chain(shared).collect::<Vec<_>>().join("; ");
+        let which = if record.count > 1 { "some or all " } else { "" };
+        let readers = audit.skipped_by.get(&send).filter(|_| is_kept);
+        let skipped = readers.map(|readers| format!("{which}SKIPPED by {}", few(readers, ", ")));
+        let fate = std::iter::once(fate).chain(skipped).chain(shared).collect::<Vec<_>>().join("; ");
         let row = [label(&record), record.result.to_string(), copies, fate];
         if named(&record) {
             rows.push(row);

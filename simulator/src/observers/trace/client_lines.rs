@@ -8,7 +8,7 @@ use crate::base::nodes::Process;
 use crate::base::record_name::RecordName;
 use kafka::command::Delivery;
 use kafka::consumer::application::AfterException;
-use kafka::ids::Offset;
+use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
 
@@ -227,6 +227,19 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
     Some(wording)
 }
 
+/// Returns the line for a position that `auto.offset.reset` has chosen because the consumer had none.
+fn first_position(partition: TopicPartition, offset: Offset, context: &LineContext<'_>) -> Wording {
+    let prefix = context.of(partition);
+    let Some(member) = group_lines::member_of(context) else {
+        return plain(Zoom::Messages, format!("{prefix}position set to {offset}"));
+    };
+    let group = member.membership.group();
+    // A new group that starts at offset 0 neither skips nor repeats a record.
+    let matters = offset > Offset::ZERO || context.news.has_read(group, partition);
+    let text = format!("{prefix}group {group} has no committed offset: auto.offset.reset starts at {offset}");
+    plain(if matters { Zoom::Story } else { Zoom::Messages }, text)
+}
+
 /// Returns the story line for a result that a client delivers to its application, such as an acknowledgement. Returns
 /// `None` if the line is too detailed for the story level.
 pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wording> {
@@ -301,13 +314,7 @@ pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wordin
                     partition_prefix = context.of(*partition)
                 ),
             ),
-            None => plain(
-                Zoom::Messages,
-                format!(
-                    "{partition_prefix}position set to {new_offset}",
-                    partition_prefix = context.of(*partition)
-                ),
-            ),
+            None => first_position(*partition, *new_offset, context),
         },
         Delivery::LogTruncated { partition, position, diverges_at } => {
             let truncation = diverges_at

@@ -14,7 +14,7 @@ use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use kafka::node::{ChannelEvent, ExitReason};
-use kafka::note::Note;
+use kafka::note::{Decided, Note};
 use std::fmt::Debug;
 
 impl MessageEvent {
@@ -72,7 +72,11 @@ pub(super) fn word(fact: &Fact<'_>, context: &LineContext<'_>) -> Option<Wording
     match fact {
         Fact::Note(note) => lines::note(note, context),
         Fact::Delivery(delivery) => client_lines::delivery(delivery, context),
-        Fact::Life(life, exit) => Some(lines::plain(Zoom::Story, self::life(*life, *exit, context)?)),
+        Fact::Life(life, exit) => {
+            let is_ahead = *exit == Some(ExitReason::FollowerAheadOfLeader);
+            let decided = is_ahead.then(|| Decided::by(context.era().rules.follower_out_of_range));
+            Some(Wording { decided, ..lines::plain(Zoom::Story, self::life(*life, *exit, context)?) })
+        }
         Fact::Request { to, request, event, .. } => {
             let is_ping = matches!(request, Request::ZooKeeper(ZooKeeperRequest::Ping));
             message(*to, *event, is_ping, context, |era| match event {
@@ -142,21 +146,10 @@ fn life(life: LifeEvent, exit: Option<ExitReason>, context: &LineContext<'_>) ->
         (LifeEvent::Started, _) => return None, // The process reports its own start, in more detail.
         (LifeEvent::Ended, None) if is_client => "is KILLED: loses its memory",
         (LifeEvent::Ended, None) => "is KILLED: loses its memory, but not the page cache",
-        (LifeEvent::Ended, Some(ExitReason::ShutDown)) => "stops cleanly",
-        (LifeEvent::Ended, Some(ExitReason::NodeExists)) => {
-            "EXITS: the znode of its previous incarnation still exists (NodeExists)"
-        }
-        (LifeEvent::Ended, Some(ExitReason::FollowerAheadOfLeader)) => {
-            "HALTS: its log is longer than its leader's"
-        }
-        (LifeEvent::Ended, Some(ExitReason::LogDirectoryFailed)) => "HALTS: its log directory failed",
-        (LifeEvent::Ended, Some(ExitReason::InconsistentBrokerId)) => {
-            "EXITS: its log directory cannot be used"
-        }
-        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: fatal error in its metadata log",
-        (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
-            "EXITS: it could not register with a controller within initial.broker.registration.timeout.ms"
-        }
+        (LifeEvent::Ended, Some(reason)) => match exit_in_words(reason) {
+            Some((verb, why)) => return Some(format!("{verb}: {why}")),
+            None => "stops cleanly",
+        },
         (LifeEvent::LostPower, _) => "LOSES POWER",
         (LifeEvent::DiskDamaged, _) => match context.news.damage {
             Damage::File => "its disk is DAMAGED",
@@ -165,4 +158,23 @@ fn life(life: LifeEvent, exit: Option<ExitReason>, context: &LineContext<'_>) ->
         },
     };
     Some(text.to_owned())
+}
+
+/// Returns the verb and the reason for an exit of a process, or `None` for a clean shutdown.
+pub(crate) fn exit_in_words(reason: ExitReason) -> Option<(&'static str, &'static str)> {
+    Some(match reason {
+        ExitReason::ShutDown => return None,
+        ExitReason::NodeExists => {
+            ("EXITS", "the znode of its previous incarnation still exists (NodeExists)")
+        }
+        ExitReason::FollowerAheadOfLeader => {
+            ("HALTS", "its log is longer than its leader's, and unclean.leader.election.enable is false")
+        }
+        ExitReason::LogDirectoryFailed => ("HALTS", "its log directory failed"),
+        ExitReason::InconsistentBrokerId => ("EXITS", "its log directory cannot be used"),
+        ExitReason::QuorumFailed => ("HALTS", "fatal error in its metadata log"),
+        ExitReason::NotRegistered => {
+            ("EXITS", "it could not register with a controller within initial.broker.registration.timeout.ms")
+        }
+    })
 }

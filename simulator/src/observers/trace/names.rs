@@ -27,6 +27,9 @@ pub struct BatchName {
     is_marker: bool,
 }
 
+/// A group id, and an offset of a partition.
+type GroupOffset = (Arc<str>, TopicPartition, Offset);
+
 /// Maps record batches to the names under which their records are printed, such as `m1`. Also tracks which named
 /// records each consumer group has processed.
 #[derive(Clone, Default, Debug)]
@@ -36,6 +39,9 @@ pub struct Names {
     rewritten: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The name of the tombstone that a leader has most recently appended at each offset.
     tombstones: Arc<BTreeMap<(TopicPartition, Offset), Arc<str>>>,
+    /// The name of the record that `poll` has most recently returned to each group at each offset. After a data loss,
+    /// several records have had the same offset.
+    polled: Arc<BTreeMap<GroupOffset, Arc<str>>>,
     /// The records that each group has processed, as pairs of group id and record name.
     done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
     /// The names of the records that a consumer application has just processed, and that its consumer group had already
@@ -113,27 +119,36 @@ impl Names {
         (!named.is_empty()).then(|| BatchName { records: named.into(), is_marker: end.is_some() })
     }
 
+    /// Stores the names of the records that `poll` has returned to a member of a group.
+    pub(super) fn on_poll(&mut self, group: &Arc<str>, partition: TopicPartition, batches: &[RecordBatch]) {
+        for batch in batches {
+            let place = |offset| (Arc::clone(group), partition, offset);
+            let offsets = place(batch.header.base_offset)..place(batch.header.next_offset());
+            let replaced: Vec<GroupOffset> = self.polled.range(offsets).map(|(key, _)| key.clone()).collect();
+            for key in replaced {
+                Arc::make_mut(&mut self.polled).remove(&key);
+            }
+            let names = self.get((partition, batch.header.base_offset, batch.header.crc));
+            if names.is_none_or(|names| names.is_marker) {
+                continue;
+            }
+            // All tombstones of a key have the same printed name, so a repeated name would not prove a repetition.
+            for record in batch.records().map_while(Result::ok).filter(|record| record.value.is_some()) {
+                Arc::make_mut(&mut self.polled)
+                    .extend(name(&record).map(|name| (place(record.offset), name)));
+            }
+        }
+    }
+
     /// Marks the records in the offset range `portion` as processed by a consumer group. The story uses these marks to
     /// name the records that the group processes twice.
     pub fn on_work(&mut self, group: &Arc<str>, portion: &RecordRange) {
         let RecordRange { partition, from, to } = *portion;
         self.done_again.clear();
-        let before =
-            self.batches.range((partition, Offset::ZERO, 0)..=(partition, from, u32::MAX)).next_back();
-        let first = before.map_or((partition, from, 0), |(key, _)| *key);
-        for ((_, base, _), batch) in
-            self.batches.range(first..(partition, to, 0)).filter(|(_, batch)| !batch.is_marker)
-        {
-            let records = batch.records.iter().enumerate();
-            for (place, name) in
-                records.filter(|(place, _)| (from.0..to.0).contains(&(base.0 + *place as i64)))
-            {
-                // Do not report tombstones as processed twice. All tombstones of a key have the same printed name, so a
-                // repeated name does not prove a duplicate.
-                let is_tombstone = self.tombstones.contains_key(&(partition, *base + place as i64));
-                if !is_tombstone && !Arc::make_mut(&mut self.done).insert((group.clone(), name.clone())) {
-                    self.done_again.push(name.clone());
-                }
+        let place = |offset| (Arc::clone(group), partition, offset);
+        for name in self.polled.range(place(from)..place(to)).map(|(_, name)| name) {
+            if !Arc::make_mut(&mut self.done).insert((Arc::clone(group), Arc::clone(name))) {
+                self.done_again.push(Arc::clone(name));
             }
         }
     }

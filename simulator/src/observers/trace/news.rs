@@ -4,7 +4,7 @@
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::partition_map::PartitionMap;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most member ids whose `client.id` is stored. The story shows any others as they are.
@@ -23,6 +23,8 @@ pub struct News {
     leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<SentLeader>>,
     /// The last committed offsets, by group id.
     committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
+    /// The partitions from which each group has received records.
+    read: BTreeSet<(Arc<str>, TopicPartition)>,
     /// Maps each group member id to the incarnation of the consumer process that joined under that id. Each restart of
     /// a process is a new incarnation.
     incarnations: BTreeMap<Arc<str>, u32>,
@@ -104,6 +106,15 @@ impl News {
             is_news |= committed.insert(*partition, *offset) != Some(*offset);
         }
         is_news
+    }
+
+    pub(super) fn on_read(&mut self, group: &Arc<str>, partition: TopicPartition) {
+        self.read.insert((Arc::clone(group), partition));
+    }
+
+    /// Returns whether a group has received records from a partition.
+    pub(super) fn has_read(&self, group: &Arc<str>, partition: TopicPartition) -> bool {
+        self.read.contains(&(Arc::clone(group), partition))
     }
 
     /// Stores which incarnation of a consumer process joined its group under the member id `member`. `incarnation` is

@@ -38,6 +38,7 @@ use crate::observers::checkers::ledger::Ledger;
 use kafka::command::Delivery;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::metadata::fields::LeaderRecoveryState;
+use kafka::node::ExitReason;
 use kafka::note::{ClientNote, ControllerNote, Decided, GroupNote, Note, QuorumNote, ReplicaNote};
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -416,6 +417,15 @@ impl Recorder {
                 let is_recovering =
                     state.is_some_and(|state| state.recovery == LeaderRecoveryState::Recovering);
                 self.news.on_partition_change(*partition, *leader, is_recovering, *at);
+            }
+            Fact::Life(_, Some(ExitReason::FollowerAheadOfLeader)) => {
+                self.decided.insert(Decided::by(nodes.slot(node).era.rules.follower_out_of_range));
+            }
+            Fact::Delivery(Delivery::Polled { partition, batches, .. }) => {
+                if let Some(member) = nodes.member(node) {
+                    self.names.on_poll(member.membership.group(), *partition, batches);
+                    self.news.on_read(member.membership.group(), *partition);
+                }
             }
             Fact::Life(LifeEvent::Started, _) => {
                 if let Some(broker) = nodes.broker(node) {

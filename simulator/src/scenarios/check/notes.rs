@@ -5,8 +5,8 @@
 //! scenarios.
 
 use super::given::changed_later;
-use super::settings::all_of_broker;
-use super::threads::UNLIMITED;
+use super::settings::{all_of_broker, of_others};
+use super::threads::{UNLIMITED, without_machine};
 use super::validate::ValidScenario;
 use crate::scenarios::cluster::Controllers;
 use crate::scenarios::eras::{has_quorum, of_node, why_impossible};
@@ -15,9 +15,10 @@ use crate::scenarios::run::plan::formatted_features;
 use crate::scenarios::text::slips::MACHINES;
 use crate::scenarios::words::Setting;
 use kafka::collections::Collect;
-use kafka::config::{ConfigKind, ThreadConfig, ThrottleSide, is_passed_on};
+use kafka::config::{ConfigKind, LogDirsConfig, ThreadConfig, ThrottleSide, is_passed_on};
 use kafka::era::Era;
 use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
+use std::collections::BTreeSet;
 
 const MIN_ISR: &str = "min.insync.replicas";
 
@@ -98,6 +99,28 @@ impl ValidScenario {
         notes
     }
 
+    /// Returns the names of the settings that Trial simulates, but that have no effect in this scenario and release.
+    pub(in crate::scenarios) fn settings_without_effect(&self, era: &Era) -> BTreeSet<String> {
+        let eras = std::slice::from_ref(era);
+        let notes = [
+            self.unused_quota_settings(),
+            self.unused_authorizer_settings(era),
+            Vec::from_iter(self.unused_load_buffer(eras)),
+            self.unused_group_settings(eras),
+            self.unused_share_settings(),
+            self.unused_throttles(eras),
+        ];
+        // A note about a setting without any effect has the form `NAME has no effect: …` or `NAME=VALUE has no …`.
+        let of_notes = notes.iter().flatten().filter_map(|note| Some(note.split_once(" has no effect: ")?.0));
+        let of_other_control_plane = of_others(self.scenario(), &self.names, era);
+        let of_directories =
+            self.unused.iter().filter(|name| LogDirsConfig::SETTINGS.contains(&name.as_str()));
+        let all = of_notes.chain(of_other_control_plane.iter().chain(of_directories).map(String::as_str));
+        let mut names = without_machine(self.scenario(), &self.names);
+        names.extend(all.filter_map(|text| text.split([' ', '=']).next()).map(str::to_owned));
+        names
+    }
+
     fn unused_settings(&self) -> Vec<String> {
         let is_for_plugins = |name: &&str| ConfigKind::ALL.iter().any(|kind| is_passed_on(*kind, name));
         // `unused_throttles` explains why a static throttle rate has no effect.
@@ -156,8 +179,7 @@ impl ValidScenario {
             return Vec::new();
         }
         let of_clients = self.names.clients.iter().flat_map(|client| client.spec.settings.names());
-        let given: std::collections::BTreeSet<&str> =
-            scenario.cluster.settings.names().chain(of_clients).collect_set();
+        let given: BTreeSet<&str> = scenario.cluster.settings.names().chain(of_clients).collect_set();
         let unused =
             given.into_iter().filter(|name| name.starts_with("group.consumer.") || OTHERS.contains(name));
         unused.map(|name| format!("{name} has no effect: no broker starts as Kafka 4.0 or later")).collect()
@@ -169,9 +191,8 @@ impl ValidScenario {
             name.starts_with("share.") || name.starts_with("group.share.")
         });
         let others = self.names.clients.iter().filter(|client| !shared.contains(&client.name));
-        let mut unused = std::collections::BTreeSet::from_iter(
-            others.flat_map(|client| client.spec.settings.names()).filter(is_own),
-        );
+        let mut unused =
+            BTreeSet::from_iter(others.flat_map(|client| client.spec.settings.names()).filter(is_own));
         unused.retain(|name| {
             self.names
                 .clients

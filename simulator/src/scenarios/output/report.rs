@@ -1,12 +1,14 @@
 //! Formats the result of a run in three ways: as a readable timeline of its events, as a row in the table that compares
 //! Kafka releases, and as JSON.
 
+mod damage;
 #[cfg(test)]
 mod log_tests;
 mod removed;
 
 use super::setup;
-use crate::observers::checkers::client_side::{anomalies, duplicates_and_disorder};
+use crate::observers::checkers::anomalies;
+use crate::observers::checkers::client_side::{self, duplicates_and_disorder};
 use crate::observers::trace::Zoom;
 use crate::observers::trace::layout::{PAGE, page, table, wrapped};
 use crate::observers::trace::story::{Ending, StoryInput, render};
@@ -64,9 +66,8 @@ pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
 /// Returns the lines that end the story of a run: first the effect on clients, and then the verdict.
 pub fn summary(result: &RunResult) -> Vec<String> {
     let experience = result.experience();
-    let damage = missed_by_readers(&result.audit).into_iter().chain(experience.stalls_in_words());
-    let mut lines: Vec<String> = damage.map(|damage| format!("damage: {damage}")).collect();
-    lines.push(format!("clients: {}", result.figures.in_words()));
+    let mut lines = damage_lines(result, &experience);
+    lines.push(format!("clients: {}", result.figures.in_words_with(Vec::new())));
     lines.extend(experience.lines());
     lines.extend(noticed_by_clients(result));
     lines.extend(removed::not_judged_lines(
@@ -85,16 +86,15 @@ pub fn summary(result: &RunResult) -> Vec<String> {
     lines
 }
 
-/// Returns the figures of a run's producers and consumers as lines of text, starting with any reader that is stuck.
+fn damage_lines(result: &RunResult, experience: &Experience) -> Vec<String> {
+    damage::lines(result, experience).iter().map(|damage| format!("damage: {damage}")).collect()
+}
+
+/// Returns the figures of a run's producers and consumers as lines of text, starting with the damage.
 pub fn of_clients(result: &RunResult) -> Vec<String> {
     let experience = result.experience();
-    [
-        experience.stalls_in_words(),
-        vec![result.figures.in_words()],
-        experience.lines(),
-        result.figures.left_over(),
-    ]
-    .concat()
+    let counts = result.figures.in_words_with(Vec::new());
+    [damage_lines(result, &experience), vec![counts], experience.lines()].concat()
 }
 
 /// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
@@ -103,13 +103,12 @@ const MOST_NAMED: usize = 6;
 /// Describes the anomalies that clients could observe in a run, such as duplicate records. If no violated correctness
 /// property accounts for an anomaly, the text explains how the anomaly can occur although Kafka behaves correctly.
 fn noticed_by_clients(result: &RunResult) -> Option<String> {
-    let anomalies = anomalies(&result.world.checks);
+    let anomalies = anomalies::all(&result.world.checks);
     let entries = anomalies.iter().map(|anomaly| {
-        let about = &anomaly.about;
-        let mut text = format!("{} {}", anomaly.kind.name(), about[..about.len().min(MOST_NAMED)].join(", "));
-        if about.len() > MOST_NAMED {
-            let omitted_count = about.len() - MOST_NAMED;
-            text += &format!(" and {omitted_count} more");
+        let named: Vec<String> = anomaly.labels().take(MOST_NAMED).collect();
+        let mut text = format!("{} {}", anomaly.kind.name(), named.join(", "));
+        if anomaly.count() > MOST_NAMED {
+            text += &format!(" and {} more", anomaly.count() - MOST_NAMED);
         }
         text + &anomaly.because(&result.violations).map_or(String::new(), |why| format!(" ({why})"))
     });
@@ -164,8 +163,7 @@ fn render_story(
 /// Summarises a run: the losses, the effect on clients, the violations, and whether it reached its end.
 pub fn in_full(result: &RunResult) -> String {
     let mut parts = missed_by_readers(&result.audit);
-    let damage = [result.experience().stuck_readers(), result.figures.damage(), result.figures.left_over()];
-    parts.push(summarise(result, damage.concat()));
+    parts.push(summarise(result, damage::phrases(result, &result.experience())));
     parts.join("; ")
 }
 
@@ -475,7 +473,7 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "missed": left_the_file(result).map(Unmet::to_string).collect::<Vec<_>>(),
         "violations": violations,
         "clients": result.figures.json(),
-        "clients_see": anomalies(&result.world.checks)
+        "clients_see": client_side::anomalies(&result.world.checks)
             .into_iter()
             .map(|anomaly| (anomaly.kind.name().to_owned(), json!(anomaly.about)))
             .collect::<serde_json::Map<_, _>>(),
@@ -483,7 +481,9 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "not_reached": result.not_reached.iter().map(in_json).collect::<Vec<_>>(),
         "only_elsewhere": result.only_elsewhere.iter().map(in_json).collect::<Vec<_>>(),
     });
-    result.experience().add_json(&mut object["clients"]);
+    let experience = result.experience();
+    experience.add_json(&mut object["clients"]);
+    damage::add_json(result, &experience, &mut object);
     removed::add_json(&result.audit, &mut object);
     let not_judged = result.world.checks.not_judged(&result.world.nodes, result.ended).into_iter();
     object["not_judged"] = not_judged

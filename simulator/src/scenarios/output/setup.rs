@@ -2,17 +2,19 @@
 //! settings.
 //!
 //! The description is one paragraph, because a printed run has a line limit. Internal topics and their settings are
-//! omitted.
+//! omitted. A setting that has no effect on the run is marked as ignored.
 
 use crate::observers::trace::layout::counted;
 use crate::scenarios::cluster::{ClientSpec, TopicSpec};
-use crate::scenarios::eras::has_quorum;
+use crate::scenarios::eras::{has_quorum, of_node};
 use crate::scenarios::names::{Client, ClientKind};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Setting, Table};
+use kafka::config::{ConfigKind, has_no_effect, is_missing_from};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// The maximum number of topics, and of clients of one kind, that the heading of a printed run describes. The others
 /// are only counted.
@@ -25,8 +27,36 @@ const MAX_LISTED: usize = 4;
 /// from the description of the cluster that is printed for a run.
 const INTERNAL_TOPIC_SETTINGS: [&str; 2] = ["offsets.topic.", "transaction.state.log."];
 
+/// The mark after a setting that has no effect.
+const IGNORED: &str = " (ignored)";
+
 /// The name of a topic or client, and the parts of its description, such as `3 replicas` or `acks=1`.
 type Entry = (String, Vec<String>);
+
+/// Tells which settings have no effect on a run.
+struct Ignored<'a> {
+    ready: &'a ValidScenario,
+    era: &'a Era,
+    in_this_scenario: BTreeSet<String>,
+}
+
+impl Ignored<'_> {
+    /// Marks each item of the form `name=value` whose setting is ignored. `node` is a node that has the settings.
+    fn marked(&self, mut items: Vec<String>, kind: ConfigKind, node: &str) -> Vec<String> {
+        let era = of_node(self.ready.scenario(), self.era, node);
+        for item in &mut items {
+            let Some((name, _)) = item.split_once('=') else { continue };
+            let is_of_other_release = kind == ConfigKind::Broker
+                && self.ready.names.controllers.iter().any(|controller| controller == node)
+                && is_missing_from(kind, &era, name);
+            if has_no_effect(kind, &era, name) || is_of_other_release || self.in_this_scenario.contains(name)
+            {
+                item.push_str(IGNORED);
+            }
+        }
+        items
+    }
+}
 
 /// Describes a scenario's cluster, topics and clients for the heading of a run's output. For example: `set-up: 3
 /// brokers, KRaft; orders: 1 partition, 3 replicas; producer-1: acks=1`.
@@ -34,19 +64,28 @@ pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     let (scenario, names) = (ready.scenario(), &ready.names);
     let mode = if has_quorum(scenario, era) { "KRaft" } else { "ZooKeeper" };
     let mut cluster = vec![counted(names.brokers.len() as u64, "broker", "brokers"), mode.to_owned()];
-    cluster.extend(settings(&scenario.cluster.settings));
+    let ignored = Ignored { ready, era, in_this_scenario: ready.settings_without_effect(era) };
+    let broker = &names.brokers[0].name;
+    cluster.extend(ignored.marked(settings(&scenario.cluster.settings), ConfigKind::Broker, broker));
     cluster.retain(|item| !INTERNAL_TOPIC_SETTINGS.iter().any(|prefix| item.starts_with(*prefix)));
     let topics = scenario.cluster.topics.0.iter().filter(|(name, _)| !is_internal(name));
-    let topics = topics.map(|(name, spec)| (name.clone(), topic_items(&names.declared_topic(name, spec))));
+    let topics = topics.map(|(name, spec)| {
+        (
+            name.clone(),
+            ignored.marked(topic_items(&names.declared_topic(name, spec)), ConfigKind::Topic, broker),
+        )
+    });
     let mut parts = vec![cluster.join(", ")];
     for entry in scenario.cluster.controller_settings.0.iter().filter(|_| has_quorum(scenario, era)) {
         let own =
             if entry.settings.is_empty() { vec!["defaults".to_owned()] } else { settings(&entry.settings) };
+        let controller = names.controllers.iter().find(|name| entry.applies_to(name)).unwrap_or(broker);
+        let own = ignored.marked(own, ConfigKind::Broker, controller);
         parts.push(format!("{}: {}", entry.of.as_deref().unwrap_or("controllers"), own.join(", ")));
     }
     parts.extend(format_entries(topics.collect(), "topic"));
-    parts.extend(format_clients(&names.clients, ClientKind::Producer, "producer"));
-    parts.extend(format_clients(&names.clients, ClientKind::Consumer, "consumer"));
+    parts.extend(format_clients(&ignored, ClientKind::Producer));
+    parts.extend(format_clients(&ignored, ClientKind::Consumer));
     format!("set-up: {}", parts.join("; "))
 }
 
@@ -81,7 +120,11 @@ fn client_items(spec: &ClientSpec) -> Vec<String> {
     // Omit the consumer's start position (`from`) from this description. The user sees that position in the consumer's
     // first fetch, which is printed later.
     let fields = fields.iter().filter(|(name, _)| name.as_str() != "from");
-    fields.map(|(name, value)| format!("{name}={}", format_value(value))).collect()
+    let item = |(name, value): (&String, &Value)| {
+        let is_replaced = name == "partition.assignment.strategy" && spec.assignor.is_some();
+        format!("{name}={}{}", format_value(value), if is_replaced { IGNORED } else { "" })
+    };
+    fields.map(item).collect()
 }
 
 fn format_value(value: &Value) -> String {
@@ -101,10 +144,16 @@ fn format_value(value: &Value) -> String {
 
 /// Describes the settings of all producers, or of all consumers, for the heading of a run's output. A setting that all
 /// of these clients share is listed once.
-fn format_clients(clients: &[Client], kind: ClientKind, noun: &str) -> Vec<String> {
-    let clients = clients.iter().filter(|client| client.kind == kind);
-    let mut entries: Vec<Entry> =
-        clients.map(|client| (client.name.clone(), client_items(&client.spec))).collect();
+fn format_clients(ignored: &Ignored<'_>, kind: ClientKind) -> Vec<String> {
+    let (noun, config) = match kind {
+        ClientKind::Producer => ("producer", ConfigKind::Producer),
+        ClientKind::Consumer => ("consumer", ConfigKind::Consumer),
+    };
+    let clients = ignored.ready.names.clients.iter().filter(|client| client.kind == kind);
+    let entry = |client: &Client| {
+        (client.name.clone(), ignored.marked(client_items(&client.spec), config, &client.name))
+    };
+    let mut entries: Vec<Entry> = clients.map(entry).collect();
     if entries.len() > 1 {
         let mut shared = entries[0].1.clone();
         shared.retain(|item| entries.iter().all(|(_, items)| items.contains(item)));

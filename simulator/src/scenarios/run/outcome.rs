@@ -7,7 +7,7 @@ use crate::observers::checkers::audit::{Audit, NeverSent};
 use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
-use crate::simulation::figures::Figures;
+use crate::simulation::figures::{Experience, Figures};
 use kafka::messages::Request;
 use kafka::messages::produce::Acks;
 use std::collections::BTreeSet;
@@ -43,18 +43,25 @@ impl Runner<'_> {
         });
         under_way.iter().for_each(|produce| self.world.checks.ledger.is_under_way(produce));
         self.world.checks.run_is_over();
+        let mut consumed = std::mem::take(&mut self.world.checks.consumed);
         let mut audit = {
             let World { checks, nodes, .. } = &self.world;
             let on_disk = |node, partition| ClusterView(&self.world).batches_on_disk(node, partition);
             let mut audit = Audit::new(&checks.history, &checks.ledger, nodes, &on_disk);
+            consumed.find_unread_copies(&checks.history, &checks.ledger, &on_disk);
             audit.application = checks.application_account(&audit, &on_disk);
             audit.shares = checks.share_accounts(nodes);
             audit
         };
+        self.world.checks.consumed = consumed;
         audit.never_sent = self.never_sent();
         let (at, event) = (self.world.now(), EventId(self.world.events()));
         audit.deleted_unread = self.world.checks.deleted_unread(&audit, &self.world.nodes);
         audit.missed_tombstones = self.world.checks.missed_tombstones(&self.world.nodes);
+        // Only the table of a story names the readers that have skipped a record.
+        if self.world.recorder.is_on() {
+            audit.skipped_by = Experience::of(&self.world, &audit).readers_by_skipped_send();
+        }
         if !is_cut {
             self.world.checks.compare_compacted_replicas();
             self.world.check_stored_logs(event);

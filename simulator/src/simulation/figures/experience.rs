@@ -10,9 +10,11 @@ use crate::observers::trace::layout::counted;
 use crate::observers::trace::share_lines;
 use crate::simulation::World;
 use kafka::collections::SharedSort;
+use kafka::command::SendId;
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 /// The most readers that a summary describes one by one.
 const MOST_READERS: usize = 4;
@@ -73,6 +75,17 @@ impl Experience {
     /// Returns the longest time for which a reader has been stuck when the run ends.
     pub fn longest_stall(&self) -> Micros {
         self.stalls().map(|(_, stall)| stall.lasted).max().unwrap_or_default()
+    }
+
+    /// Returns the names of the readers that have skipped records of each `send()` call with a named record.
+    pub(crate) fn readers_by_skipped_send(&self) -> BTreeMap<SendId, Vec<String>> {
+        let mut readers = BTreeMap::<SendId, Vec<String>>::new();
+        for reader in &self.readers {
+            for send in &reader.skips.named {
+                readers.entry(*send).or_default().push(reader.name.clone());
+            }
+        }
+        readers
     }
 
     fn stalls(&self) -> impl Iterator<Item = (&ReaderFigures, &Stall)> {

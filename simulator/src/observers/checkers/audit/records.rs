@@ -8,12 +8,13 @@ use super::Removed;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Outcome, Send, acks_name};
 use crate::observers::checkers::memory::shared_list::SharedList;
-use kafka::command::ClientError;
+use kafka::command::{ClientError, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::time::Time;
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::panic::RefUnwindSafe;
@@ -92,6 +93,11 @@ impl Records {
         self.pairs().map(|(send, account)| AuditedRecord::of(send, account))
     }
 
+    /// Returns the id of each `send()` call, in the order of [`Records::all`].
+    pub(crate) fn ids(&self) -> impl Iterator<Item = SendId> {
+        self.sends.iter().map(|send| send.id)
+    }
+
     /// Returns how retention or compaction removed the records of each `send()` call, in the order of [`Records::all`].
     pub(crate) fn removals(&self) -> impl Iterator<Item = Option<&Removed>> {
         self.accounts.iter().map(|account| account.removed.as_ref())
@@ -103,9 +109,17 @@ impl Records {
     }
 
     pub(in crate::observers::checkers) fn acknowledged(&self) -> impl Iterator<Item = AcknowledgedSend<'_>> {
-        self.pairs().filter_map(|(send, account)| {
+        // With `acks=0` only the batch is known. Its calls follow each other, so this has the next offset in each batch.
+        let mut next_in = BTreeMap::new();
+        self.pairs().filter_map(move |(send, account)| {
             let Outcome::Acked(at, offset) = send.outcome else { return None };
-            let first = offset.or(send.batch.or(account.found).map(|batch| batch.base_offset))?;
+            let first = offset.or_else(|| {
+                let batch = send.batch.or(account.found)?;
+                let next = next_in
+                    .entry((send.partition, batch.base_offset, batch.crc))
+                    .or_insert(batch.base_offset);
+                Some(std::mem::replace(next, *next + send.count as i64))
+            })?;
             let (offsets, removed) = (first..first + send.count as i64, account.removed.as_ref());
             Some(AcknowledgedSend { send, at, offsets, fate: &account.fate, removed })
         })

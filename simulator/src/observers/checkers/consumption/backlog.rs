@@ -1,23 +1,29 @@
 //! Completes the measurements of each reader when the run ends, with the acknowledged records that are not processed.
 //!
 //! Such a record is *skipped* if the reader will never receive it: the reader has moved past it, or it was deleted.
-//! Otherwise it is *unprocessed*, and its time so far counts in the reader's latency. Records before the reader's first
-//! position, and records that were lost, aborted or replaced by compaction, are neither.
+//! Otherwise it is *unprocessed*, and its time so far counts in the reader's latency. Records that were lost, aborted or
+//! replaced by compaction are neither. Nor are those before the reader's first position, unless they were sent after it
+//! had subscribed.
 
+use super::skips::{SkipCause, Skipped};
 use super::stall::{self, Stall};
-use super::{Measurements, Progress, RebalanceFigures};
+use super::{Measurements, Processed, Progress, RebalanceFigures};
 use crate::base::histogram::Histogram;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::audit::{AcknowledgedSend, Audit, RecordFate};
-use crate::observers::checkers::consumed::Reader;
+use crate::observers::checkers::consumed::{Reader, Reads};
+use crate::observers::checkers::ledger::Send;
+use crate::observers::checkers::memory::transactions::End;
+use crate::observers::checkers::numbering::Number;
 use crate::observers::checkers::spans::Spans;
 use kafka::collections::Collect;
+use kafka::command::SendId;
 use kafka::config::OffsetReset;
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -37,7 +43,11 @@ pub struct ReaderFigures {
     pub processed: u64,
     pub unprocessed: u64,
     pub skipped: u64,
+    pub(crate) skips: Skips,
     pub processed_twice: u64,
+    /// How many of the records were processed twice without a seek back, and outside transactions that discard the
+    /// first results.
+    pub(crate) processed_twice_unasked: u64,
     /// The highest distance, in offsets, from the next record to process to the high watermark of a partition.
     pub highest_lag: Option<(u64, TopicPartition)>,
     pub failed_commits: u64,
@@ -45,6 +55,14 @@ pub struct ReaderFigures {
     /// Whether the consumers have subscribed to topics, but none has ever received an assignment.
     pub has_never_formed: bool,
     pub stalls: Vec<Stall>,
+}
+
+/// The records that a reader has skipped.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Skips {
+    pub counts: BTreeMap<(SkipCause, Topic), u64>,
+    /// The `send()` calls with named records, of which the reader has skipped any without a seek.
+    pub named: BTreeSet<SendId>,
 }
 
 /// The state of the simulated world, beyond that of the checkers, that explains why a reader makes no progress.
@@ -72,12 +90,14 @@ pub(super) struct ReaderAtEnd<'a> {
     pub consumers: Vec<(NodeId, &'a Consumer)>,
     pub owners: BTreeMap<TopicPartition, Owner<'a>>,
     /// The records that `poll` has returned to these consumers, and that are still being processed.
-    in_progress: BTreeMap<TopicPartition, Spans>,
+    in_progress: BTreeMap<TopicPartition, Spans<Number>>,
     /// The consumers that are processing records.
     pub busy: BTreeSet<NodeId>,
     pub backlogs: BTreeMap<TopicPartition, Backlog>,
     processed: u64,
-    skipped: u64,
+    skips: Skips,
+    /// The offsets that the reader has missed because its position was below the log start offset.
+    overtaken: BTreeMap<TopicPartition, Spans>,
     unprocessed_since_send: Histogram,
 }
 
@@ -103,7 +123,7 @@ impl Checks {
     /// Returns the figures of each reader at the end of a run.
     pub(crate) fn reader_figures(&self, audit: &Audit, seen: &Observations<'_>) -> Vec<ReaderFigures> {
         let mut readers = self.readers_at_end(seen.nodes);
-        self.count_backlogs(&mut readers, audit, seen.nodes.now);
+        self.count_backlogs(&mut readers, audit, seen.nodes);
         readers.into_iter().map(|reader| self.figures_of(reader, seen)).collect()
     }
 
@@ -136,7 +156,7 @@ impl Checks {
         let known = self.consumption.0.readers.get(&reader).cloned();
         let mut measurements = known.unwrap_or_else(|| Measurements::new(subscribed_at.unwrap_or(nodes.now)));
         let (mut owners, mut in_progress, mut busy) =
-            (BTreeMap::new(), BTreeMap::<_, Spans>::new(), BTreeSet::new());
+            (BTreeMap::new(), BTreeMap::<_, Spans<Number>>::new(), BTreeSet::new());
         for &(node, consumer) in &consumers {
             for assigned in consumer.assigned() {
                 let position = assigned.position().map(|position| position.offset);
@@ -148,11 +168,9 @@ impl Checks {
             }
             let polled = self.consumption.0.polled.get(&node).into_iter().flatten();
             for polled in polled.filter(|polled| !polled.was_dropped_by(consumer.member())) {
-                in_progress.entry(polled.partition).or_default().add(
-                    polled.offsets.start,
-                    polled.offsets.end,
-                    0,
-                );
+                let Range { start, end } = polled.offsets;
+                let numbers = in_progress.entry(polled.partition).or_default();
+                numbers.add(polled.first_number, polled.first_number + (end - start));
                 busy.insert(node);
             }
         }
@@ -175,7 +193,9 @@ impl Checks {
                 group.and_then(|group| group.committed.get(&partition)).map(|(offset, _)| *offset);
             let resumes_at = owners.get(&partition).and_then(|owner| owner.position).or(committed);
             if let Some(start) = resumes_at.or((is_subscribed && resets_to_earliest).then_some(log.deleted)) {
-                measurements.partitions.entry(partition).or_insert(Progress::new(start, since));
+                // The application may have chosen this position at any time.
+                let progress = Progress { expects_sent_from: Time::NEVER, ..Progress::new(start, since) };
+                measurements.partitions.entry(partition).or_insert(progress);
             }
             backlogs.insert(
                 partition,
@@ -192,7 +212,8 @@ impl Checks {
             busy,
             backlogs,
             processed,
-            skipped: 0,
+            skips: Skips::default(),
+            overtaken: BTreeMap::new(),
             unprocessed_since_send: Histogram::default(),
         };
         self.forget_lost_records(&mut reader, nodes);
@@ -218,14 +239,15 @@ impl Checks {
     }
 
     /// Counts the acknowledged records that each reader has skipped or has yet to process.
-    fn count_backlogs(&self, readers: &mut [ReaderAtEnd<'_>], audit: &Audit, now: Time) {
+    fn count_backlogs(&self, readers: &mut [ReaderAtEnd<'_>], audit: &Audit, nodes: &Nodes) {
         let mut behind = BTreeMap::<TopicPartition, Vec<usize>>::new();
         for (index, reader) in readers.iter().enumerate() {
             for (partition, progress) in &reader.measurements.partitions {
-                let replicas = self.history.get(*partition).into_iter().flat_map(|log| &log.replicas);
-                if replicas.map(|replica| replica.end).max()
-                    > Some(progress.done.next_missing(progress.start))
-                {
+                let Some(log) = self.history.get(*partition) else { continue };
+                let end = log.replicas.iter().map(|replica| replica.end).max();
+                let has_passed_all = end <= Some(progress.done.next_missing(Offset::ZERO));
+                // After a loss, an offset that the reader has passed can have another record.
+                if !has_passed_all || !log.lost.is_empty() || log.unclean.is_some() {
                     behind.entry(*partition).or_default().push(index);
                 }
             }
@@ -233,28 +255,50 @@ impl Checks {
         if behind.is_empty() {
             return;
         }
+        for (partition, indexes) in &behind {
+            let missed = self.missed_offsets(*partition, nodes);
+            for index in indexes {
+                let reader = &mut readers[*index];
+                for (offsets, _) in missed.get(&reader.reader).into_iter().flatten() {
+                    reader.overtaken.entry(*partition).or_default().add(offsets.start, offsets.end);
+                }
+            }
+        }
+        let nothing_read = Reads::default();
         for AcknowledgedSend { send, at, offsets, fate, removed } in audit.records.acknowledged() {
             let Some(indexes) = behind.get(&send.partition) else { continue };
+            let is_committed = self.ledger.transactions.of(send.id).is_none_or(|it| it.end == End::Committed);
             let log_start = match fate {
                 RecordFate::Kept | RecordFate::Waiting | RecordFate::Open => Offset::ZERO,
                 RecordFate::KeptFrom(start) => *start,
-                RecordFate::Expired(_) | RecordFate::Deleted(_) => Offset(i64::MAX),
+                RecordFate::Expired(_) | RecordFate::Deleted(_) if is_committed => Offset(i64::MAX),
                 _ => continue,
             };
             let compacted =
                 removed.filter(|removed| !removed.cause.is_retention()).map_or(0, |removed| removed.records);
             let remaining = (send.count as u64).saturating_sub(compacted);
+            let reads = self.consumed.of(send.partition).unwrap_or(&nothing_read);
             let parts = self.not_compacted(send, offsets);
+            let is_open = *fate == RecordFate::Open || *fate == RecordFate::Waiting && !is_committed;
             for index in indexes {
                 let reader = &mut readers[*index];
-                if *fate != RecordFate::Open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
+                if !is_open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
                     for offsets in parts.iter().map(|&(from, to)| from..to) {
-                        let records = Acknowledged { offsets, log_start, remaining, sent_at: send.at, at };
-                        reader.add(send.partition, &records, now);
+                        reader.add(
+                            &Acknowledged { send, offsets, log_start, remaining, at },
+                            reads,
+                            nodes.now,
+                        );
                     }
                 }
             }
         }
+    }
+
+    /// Returns whether a reader is the input of a `transform` with transactions.
+    pub(super) fn is_transform(&self, reader: &Reader) -> bool {
+        let mut inputs = self.ledger.transactions.inputs.values().flatten();
+        matches!(reader, Reader::Group(group) if inputs.any(|input| *input.group == **group))
     }
 
     fn figures_of(&self, mut reader: ReaderAtEnd<'_>, seen: &Observations<'_>) -> ReaderFigures {
@@ -280,13 +324,23 @@ impl Checks {
             && members.any(|it| {
                 !it.membership.is_alone() && now.since(it.subscribed_at()) >= stall::SHORTEST_STALL
             });
+        let total = |records: fn(&Processed) -> &Spans<Number>| {
+            reader.measurements.processed.values().map(|processed| records(processed).len()).sum()
+        };
+        let is_transform = self.is_transform(&reader.reader);
         ReaderFigures {
             name: reader.reader.name(seen.nodes),
             is_group: matches!(reader.reader, Reader::Group(_)),
             processed: reader.processed,
             unprocessed: reader.backlogs.values().map(|backlog| backlog.records).sum(),
-            skipped: reader.skipped,
-            processed_twice: reader.measurements.processed_twice,
+            skipped: reader.skips.counts.values().sum(),
+            processed_twice: total(|processed| &processed.twice),
+            processed_twice_unasked: if is_transform {
+                0
+            } else {
+                total(|processed| &processed.twice_unasked)
+            },
+            skips: reader.skips,
             highest_lag: reader.measurements.highest_lag,
             failed_commits: reader.measurements.failed_commits,
             rebalances: rebalances.figures(joining, now),
@@ -298,54 +352,82 @@ impl Checks {
     }
 }
 
-/// The records of one acknowledged `send()` call.
-struct Acknowledged {
+/// Records of one acknowledged `send()` call.
+struct Acknowledged<'a> {
+    send: &'a Send,
     offsets: Range<Offset>,
     /// The offset below which the records are deleted.
     log_start: Offset,
     /// The number of records that compaction has not removed. With `acks=0`, their offsets are not known.
     remaining: u64,
-    sent_at: Time,
     at: Time,
 }
 
 impl ReaderAtEnd<'_> {
     /// Counts those of the records that the reader has not processed.
-    fn add(&mut self, partition: TopicPartition, records: &Acknowledged, now: Time) {
-        let Acknowledged {
-            offsets: Range { start: first, end },
-            log_start,
-            mut remaining,
-            sent_at,
-            at: acknowledged_at,
-        } = *records;
+    fn add(&mut self, records: &Acknowledged<'_>, reads: &Reads, now: Time) {
+        let Acknowledged { send, log_start, mut remaining, .. } = *records;
+        let partition = send.partition;
         let progress = &self.measurements.partitions[&partition];
-        let mut backlog = self.backlogs.get_mut(&partition);
-        // A reader that no longer subscribes to the partition has skipped only the records below those it processed.
-        let (resumes_at, end) = match &backlog {
-            Some(backlog) => (backlog.resumes_at.max(log_start), end),
-            None => (progress.next, end.min(progress.next)),
+        let Range { start: mut first, mut end } = records.offsets;
+        if send.at < progress.expects_sent_from {
+            first = first.max(progress.start);
+        }
+        let resumes_at = match self.backlogs.get(&partition) {
+            Some(backlog) => backlog.resumes_at.max(log_start),
+            // A reader that no longer subscribes to the partition has skipped only the records below those it processed.
+            None => {
+                end = end.min(progress.next);
+                progress.next
+            }
         };
-        let first = first.max(progress.start);
-        for (from, to) in if first < end { progress.done.missing(first, end) } else { Vec::new() } {
-            let passed = resumes_at.clamp(from, to);
-            let mut waiting = match self.in_progress.get(&partition) {
-                Some(in_progress) if from < passed => in_progress.common(from, passed),
-                _ => Vec::new(),
-            };
-            waiting.extend((passed < to).then_some((passed, to)));
-            let records = waiting.iter().map(|(from, to)| (*to - *from) as u64).sum::<u64>().min(remaining);
-            let skipped = ((to - from) as u64).min(remaining) - records;
-            self.skipped += skipped;
-            remaining -= records + skipped;
-            if let (Some(backlog), Some(&(lowest, _))) =
-                (&mut backlog, waiting.first().filter(|_| records > 0))
-            {
-                let (offset, at) = backlog.oldest.unwrap_or((lowest, acknowledged_at));
-                backlog.oldest = Some((offset.min(lowest), at.min(acknowledged_at)));
-                backlog.records += records;
-                self.measurements.latency.record_times(now.since(acknowledged_at), records);
-                self.unprocessed_since_send.record_times(now.since(sent_at), records);
+        if first >= end {
+            return;
+        }
+        let none = Spans::default();
+        let absent_from = |numbers: Option<&Spans<Number>>, offsets: Range<Offset>| {
+            reads.absent_from(numbers.unwrap_or(&none), send, offsets)
+        };
+        let unprocessed = match send.batch {
+            Some(_) => {
+                absent_from(self.measurements.processed.get(&partition).map(|it| &it.once), first..end)
+            }
+            // The batch was not recognized in the log, so only its offsets can be compared.
+            None => progress.done.missing(first, end).into_iter().map(|(from, to)| from..to).collect(),
+        };
+        for Range { start: from, end: to } in unprocessed {
+            let passed = from..resumes_at.clamp(from, to);
+            let skipped = absent_from(self.in_progress.get(&partition), passed.clone());
+            let never_returned = absent_from(reads.by_reader.get(&self.reader), passed);
+            let unprocessed = ((to - from) as u64).min(remaining);
+            let passed_count: i64 = skipped.iter().map(|offsets| offsets.end - offsets.start).sum();
+            let waiting = ((to - from - passed_count) as u64).min(remaining);
+            remaining -= unprocessed;
+            let offsets = skipped.iter().flat_map(|offsets| offsets.start.0..offsets.end.0).map(Offset);
+            for offset in offsets.take((unprocessed - waiting) as usize) {
+                let cause = if self.overtaken.get(&partition).is_some_and(|missed| missed.contains(offset)) {
+                    SkipCause::Overtaken
+                } else {
+                    self.measurements.partitions[&partition].cause_of(&Skipped {
+                        offset,
+                        sent_at: send.at,
+                        is_deleted: offset < log_start,
+                        was_returned: !never_returned.iter().any(|offsets| offsets.contains(&offset)),
+                    })
+                };
+                *self.skips.counts.entry((cause, partition.topic)).or_default() += 1;
+                if send.is_named() && cause != SkipCause::Seek {
+                    self.skips.named.insert(send.id);
+                }
+            }
+            if let Some(backlog) = self.backlogs.get_mut(&partition).filter(|_| waiting > 0) {
+                let lowest =
+                    skipped.first().filter(|first| first.start == from).map_or(from, |first| first.end);
+                let (offset, at) = backlog.oldest.unwrap_or((lowest, records.at));
+                backlog.oldest = Some((offset.min(lowest), at.min(records.at)));
+                backlog.records += waiting;
+                self.measurements.latency.record_times(now.since(records.at), waiting);
+                self.unprocessed_since_send.record_times(now.since(send.at), waiting);
             }
         }
     }

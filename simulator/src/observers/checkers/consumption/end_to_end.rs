@@ -21,12 +21,8 @@ pub(super) type ProcessingTimes = Vec<(TopicPartition, Range<Offset>, Time)>;
 /// Maps the first offset of each acknowledged `send()` call that is not lost to its end offset and its time.
 fn sends_by_offset(audit: &Audit) -> BTreeMap<(TopicPartition, Offset), (Offset, Time)> {
     let mut sends = BTreeMap::new();
-    // With `acks=0`, all calls of one batch have the offset of that batch. This counts the records of each so far.
-    let mut filled: BTreeMap<(TopicPartition, Offset), i64> = BTreeMap::new();
     for it in audit.records.acknowledged().filter(|it| !matches!(it.fate, RecordFate::Lost { .. })) {
-        let before = filled.entry((it.send.partition, it.offsets.start)).or_default();
-        sends.insert((it.send.partition, it.offsets.start + *before), (it.offsets.end + *before, it.send.at));
-        *before += it.send.count as i64;
+        sends.insert((it.send.partition, it.offsets.start), (it.offsets.end, it.send.at));
     }
     sends
 }

@@ -4,35 +4,40 @@
 //! A group member has processed a record when its application reports so. A consumer without a `group.id` has no
 //! simulated application, so its records count as processed when `poll` returns them.
 //!
-//! This file follows the run. `backlog.rs` accounts for the records that are not processed when the run ends, and
-//! `stall.rs` says why a reader makes no progress. `end_to_end.rs` measures the time from `send()` to processing.
+//! This file follows the run. `backlog.rs` accounts for the records that are not processed when the run ends,
+//! `skips.rs` says why a reader has skipped some, and `stall.rs` why it makes no progress. `end_to_end.rs` measures the
+//! time from `send()` to processing.
 
 mod backlog;
 mod end_to_end;
 mod rebalances;
+mod skips;
 mod stall;
 
 pub(crate) use backlog::{Observations, ReaderFigures};
 pub(crate) use rebalances::RebalanceFigures;
+pub(crate) use skips::SkipCause;
 pub(crate) use stall::Stall;
 
-use super::consumed::Reader;
+use super::consumed::{Delivered, Reader, Returned, exception_of_poll};
 use super::ledger::{Ledger, Outcome};
 use super::memory::committed_log::CommittedLog;
 use super::memory::history::History;
+use super::numbering::Number;
 use super::spans::Spans;
 use crate::base::facts::Handed;
 use crate::base::histogram::Histogram;
-use crate::base::nodes::Nodes;
+use crate::base::nodes::{Nodes, Process};
 use end_to_end::ProcessingTimes;
 use kafka::command::Delivery;
+use kafka::config::OffsetReset;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::RebalanceEvent;
-use kafka::consumer::record_ranges;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use kafka::log::batch::RecordBatch;
+use kafka::log::partition_log::BatchInfo;
 use kafka::time::{Micros, Time};
 use rebalances::Rebalances;
+use skips::Jump;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
@@ -46,6 +51,8 @@ struct State {
     readers: BTreeMap<Reader, Measurements>,
     /// For each consumer, the records that `poll` has returned and that the application has not processed yet.
     polled: BTreeMap<NodeId, VecDeque<Polled>>,
+    /// The exception with which `poll` last stopped each consumer from reading a partition.
+    exceptions: BTreeMap<(NodeId, TopicPartition), String>,
     /// `None` unless the run measures the time from `send()` to processing.
     processing_times: Option<ProcessingTimes>,
 }
@@ -55,11 +62,20 @@ struct State {
 struct Polled {
     partition: TopicPartition,
     offsets: Range<Offset>,
+    first_number: Number,
+    is_of_deleted_topic: bool,
+    /// Whether the application has itself moved its position back to these records.
+    is_sought: bool,
     acknowledged_at: Time,
     polled_at: Time,
 }
 
 impl Polled {
+    /// Returns the records at some of the offsets.
+    fn part(&self, offsets: Range<Offset>) -> Polled {
+        Polled { first_number: self.first_number + (offsets.start - self.offsets.start), offsets, ..*self }
+    }
+
     /// Returns whether these records were polled by an earlier application than that of the consumer's current member,
     /// or were dropped after an exception.
     fn was_dropped_by(&self, member: Option<&Member>) -> bool {
@@ -75,7 +91,8 @@ struct Measurements {
     partitions: BTreeMap<TopicPartition, Progress>,
     /// The time from the acknowledgement of each record until it was first processed.
     latency: Histogram,
-    processed_twice: u64,
+    /// The processed records of each partition, including those of deleted topics.
+    processed: BTreeMap<TopicPartition, Processed>,
     highest_lag: Option<(u64, TopicPartition)>,
     failed_commits: u64,
     /// The time and the exception of the last failed offset commit.
@@ -85,17 +102,36 @@ struct Measurements {
     rebalances: Rebalances,
 }
 
+/// The records of one partition that a reader has processed.
+#[derive(Clone, Default, Debug)]
+struct Processed {
+    once: Spans<Number>,
+    twice: Spans<Number>,
+    /// The part of `twice` that the application has not asked for with a seek.
+    twice_unasked: Spans<Number>,
+}
+
 /// How far one reader has come in one partition.
 #[derive(Clone, Debug)]
 struct Progress {
-    /// The reader's first position. The reader is not expected to process the records before it.
+    /// The reader's lowest position.
     start: Offset,
+    /// The reader is expected to process the records from `start` on, and those that were sent from this time on.
+    expects_sent_from: Time,
     /// The offset after the highest processed record.
     next: Offset,
     /// The offsets that were processed, and those that `poll` passed because they have no record for the application.
     done: Spans,
-    /// The offsets that were processed more than once.
-    repeated: Spans,
+    /// The offsets that the position had passed when the partition lost their records.
+    reused: Spans,
+    /// The moves of the position past offsets, oldest first.
+    jumps: Vec<Jump>,
+    /// The highest position after a `poll`.
+    polled_to: Offset,
+    /// Whether the application has called `seek` since the last `poll` or offset reset.
+    has_sought: bool,
+    /// The value of `polled_to` at the application's last `seek`.
+    sought_from: Offset,
     /// How many of the partition's lost batches [`Progress::forget_lost`] has handled.
     losses_seen: usize,
     /// The last time that a record was processed for the first time, or else the time of the first position.
@@ -106,8 +142,22 @@ struct Progress {
 
 impl Consumption {
     pub fn on_handed(&mut self, node: NodeId, handed: &Handed, nodes: &Nodes) {
-        if let Handed::Assignment = handed {
-            measurements(&mut Arc::make_mut(&mut self.0).readers, node, nodes).since = nodes.now;
+        match handed {
+            Handed::Assignment => {
+                let reader = self.reader(node, nodes);
+                reader.since = nodes.now;
+                // A consumer with a group continues from the committed offsets.
+                if nodes.member(node).is_none() {
+                    reader.partitions.values_mut().for_each(Progress::on_seek);
+                }
+            }
+            Handed::Position(partition) => {
+                let reader = Arc::make_mut(&mut self.0).readers.get_mut(&Reader::on(node, nodes));
+                if let Some(progress) = reader.and_then(|reader| reader.partitions.get_mut(partition)) {
+                    progress.on_seek();
+                }
+            }
+            _ => {}
         }
     }
 
@@ -118,60 +168,79 @@ impl Consumption {
         }
     }
 
-    /// Forgets the offsets of a deleted partition, because a new topic with the same name uses them again.
-    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    /// Forgets the offsets of a deleted partition. Its readers are expected to read a new topic with the same name from
+    /// the start.
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition, now: Time) {
         let State { readers, polled, .. } = Arc::make_mut(&mut self.0);
-        readers.values_mut().for_each(|reader| drop(reader.partitions.remove(&partition)));
-        polled.values_mut().for_each(|queue| queue.retain(|records| records.partition != partition));
+        for progress in readers.values_mut().filter_map(|reader| reader.partitions.get_mut(&partition)) {
+            *progress = Progress::new(Offset::ZERO, now);
+        }
+        for records in polled.values_mut().flatten().filter(|records| records.partition == partition) {
+            records.is_of_deleted_topic = true;
+        }
     }
 
+    /// Follows a result of a consumer. `returned` has the records, if it is the result of a `poll`.
     #[inline]
     pub fn on_delivery(
         &mut self,
-        node: NodeId,
-        delivery: &Delivery,
+        Delivered { node, delivery, is_of_deleted_topic }: Delivered<'_>,
+        returned: Vec<Returned>,
         history: &History,
         ledger: &Ledger,
         nodes: &Nodes,
     ) {
         let now = nodes.now;
         match delivery {
-            Delivery::Polled { partition, from, position, batches, .. } => {
-                let Some(log) = history.get(*partition) else { return };
-                let State { readers, polled, processing_times } = Arc::make_mut(&mut self.0);
+            Delivery::Polled { partition, from, position, .. } => {
+                let State { readers, polled, processing_times, .. } = Arc::make_mut(&mut self.0);
                 let (reader, queue) = (measurements(readers, node, nodes), polled.entry(node).or_default());
                 let member = nodes.member(node);
                 while queue.front().is_some_and(|records| records.was_dropped_by(member)) {
                     queue.pop_front();
                 }
-                let progress = reader.progress(*partition, *from, now);
-                progress.forget_lost(log);
-                progress.on_poll(*from..*position, batches, |batch, offsets| {
-                    let acknowledged_at = acknowledged_at(batch, log, ledger).unwrap_or(now);
+                let log = history.get(*partition).filter(|_| !is_of_deleted_topic);
+                let mut sought_from = Offset::ZERO;
+                if let Some(log) = log {
+                    let progress = reader.progress(*partition, *from, now);
+                    progress.forget_lost(log);
+                    progress.on_poll(*from..*position, &returned, now);
+                    sought_from = progress.sought_from;
+                }
+                for Returned { offsets, first_number, batch } in returned {
                     queue.push_back(Polled {
                         partition: *partition,
-                        offsets,
-                        acknowledged_at,
+                        first_number,
+                        is_of_deleted_topic: log.is_none(),
+                        is_sought: offsets.start < sought_from,
+                        acknowledged_at: log
+                            .and_then(|log| acknowledged_at(&batch, log, ledger))
+                            .unwrap_or(now),
                         polled_at: now,
+                        offsets,
                     });
-                });
+                }
                 if member.is_none() {
-                    queue
-                        .drain(..)
-                        .for_each(|records| reader.on_processed(&records, log, now, processing_times));
+                    for records in queue.drain(..) {
+                        reader.on_processed(&records, history, now, processing_times);
+                    }
                 }
             }
             Delivery::Worked(range) => {
-                let Some(log) = history.get(range.partition) else { return };
-                let State { readers, polled, processing_times } = Arc::make_mut(&mut self.0);
+                let State { readers, polled, processing_times, .. } = Arc::make_mut(&mut self.0);
                 let (reader, queue) = (measurements(readers, node, nodes), polled.entry(node).or_default());
                 let mut left = range.from..range.to;
                 while let Some(records) = take_start(queue, range.partition, &mut left) {
-                    reader.on_processed(&records, log, now, processing_times);
+                    reader.on_processed(&records, history, now, processing_times);
                 }
             }
-            Delivery::PositionReset { partition, from, to } => {
-                self.reader(node, nodes).progress(*partition, from.unwrap_or(*to).min(*to), now);
+            Delivery::PositionReset { partition, from, to } if !is_of_deleted_topic => {
+                self.reader(node, nodes).on_reset(node, *partition, *from, *to, nodes);
+            }
+            Delivery::OffsetOutOfRange { partition, .. } | Delivery::LogTruncated { partition, .. } => {
+                let exception =
+                    exception_of_poll(delivery, &nodes.slot(node).era).expect("`poll` has thrown");
+                Arc::make_mut(&mut self.0).exceptions.insert((node, *partition), exception.to_owned());
             }
             Delivery::Committed { result: Err(error), .. } => {
                 let reader = self.reader(node, nodes);
@@ -204,12 +273,21 @@ fn measurements<'a>(
 
 /// Returns when the producer of a batch received its acknowledgement. If it has received none, returns when the batch
 /// was committed.
-fn acknowledged_at(batch: &RecordBatch, log: &CommittedLog, ledger: &Ledger) -> Option<Time> {
-    let committed = log.committed_with(batch.header.base_offset)?;
-    match ledger.send_of(log.partition, &committed.batch).map(|send| &send.outcome) {
+fn acknowledged_at(batch: &BatchInfo, log: &CommittedLog, ledger: &Ledger) -> Option<Time> {
+    match ledger.send_of(log.partition, batch).map(|send| &send.outcome) {
         Some(Outcome::Acked(at, _)) => Some(*at),
-        _ => Some(committed.at),
+        _ => Some(log.committed_with(batch.base_offset)?.at),
     }
+}
+
+/// Returns when the first of a group's current members subscribed to the topic of a partition.
+fn subscribed_at(reader: &Reader, partition: TopicPartition, nodes: &Nodes) -> Option<Time> {
+    let Reader::Group(group) = reader else { return None };
+    let members = (0..nodes.slots.len()).filter_map(|index| nodes.member(NodeId(index as u16)));
+    let subscribers = members.filter(|member| {
+        member.membership.group() == group && member.membership.topics().contains(&partition.topic)
+    });
+    subscribers.map(Member::subscribed_at).min()
 }
 
 /// Removes the polled records at the start of `offsets` from a consumer's queue, and advances `offsets` past them.
@@ -228,11 +306,11 @@ fn take_start(
     // With several worker threads, a record can be processed before an earlier one.
     for rest in [taken.end..whole.offsets.end, whole.offsets.start..taken.start] {
         if !rest.is_empty() {
-            queue.insert(index, Polled { offsets: rest, ..whole });
+            queue.insert(index, whole.part(rest));
         }
     }
     offsets.start = taken.end;
-    Some(Polled { offsets: taken, ..whole })
+    Some(whole.part(taken))
 }
 
 impl Measurements {
@@ -241,7 +319,7 @@ impl Measurements {
             since,
             partitions: BTreeMap::new(),
             latency: Histogram::default(),
-            processed_twice: 0,
+            processed: BTreeMap::new(),
             highest_lag: None,
             failed_commits: 0,
             last_failed_commit: None,
@@ -257,34 +335,76 @@ impl Measurements {
         progress
     }
 
+    /// Handles a move of the position of the consumer on `node` by `auto.offset.reset`.
+    fn on_reset(
+        &mut self,
+        node: NodeId,
+        partition: TopicPartition,
+        from: Option<Offset>,
+        to: Offset,
+        nodes: &Nodes,
+    ) {
+        let is_first = !self.partitions.contains_key(&partition);
+        let assigned_at = self.since;
+        let progress = self.progress(partition, from.unwrap_or(to).min(to), nodes.now);
+        if is_first {
+            // The application has not chosen this position, and expects what was sent since it subscribed.
+            progress.expects_sent_from =
+                subscribed_at(&Reader::on(node, nodes), partition, nodes).unwrap_or(assigned_at);
+        }
+        progress.has_sought = false;
+        let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
+        if consumer.config().auto_offset_reset == OffsetReset::Latest {
+            let cause = if from.is_some() { SkipCause::OutOfRange } else { SkipCause::NoOffset };
+            // A position beyond the log's end moves back, and still passes the records that the log has by then.
+            let start =
+                if is_first { Offset::ZERO } else { from.filter(|from| *from < to).unwrap_or(progress.next) };
+            progress.jump(start..to, cause, nodes.now);
+        }
+    }
+
     fn on_processed(
         &mut self,
         records: &Polled,
-        log: &CommittedLog,
+        history: &History,
         now: Time,
         times: &mut Option<ProcessingTimes>,
     ) {
-        let Some(progress) = self.partitions.get_mut(&records.partition) else { return };
         let Range { start, end } = records.offsets;
-        // The lag falls only when records are processed, so it is highest just before that.
-        let lag = log.committed_end() - progress.done.next_missing(progress.next);
+        let first = records.first_number;
+        let numbers = first..first + (end - start);
+        let processed = self.processed.entry(records.partition).or_default();
+        let repeated = processed.once.common(numbers.start, numbers.end);
         let mut new = (end - start) as u64;
-        for (from, to) in progress.done.common(start, end) {
-            let (count, before) = ((to - from) as u64, progress.repeated.count);
-            progress.repeated.add(from, to, count);
-            progress.repeated_at = Some(now);
-            self.processed_twice += progress.repeated.count - before;
-            new -= count;
+        for &(from, to) in &repeated {
+            processed.twice.add(from, to);
+            if !records.is_sought {
+                processed.twice_unasked.add(from, to);
+            }
+            new -= (to - from) as u64;
         }
+        if let Some(times) = times {
+            for (from, to) in processed.once.missing(numbers.start, numbers.end) {
+                times.push((records.partition, start + (from - first)..start + (to - first), now));
+            }
+        }
+        processed.once.add(numbers.start, numbers.end);
         self.longest_processing = self.longest_processing.max(now.since(records.polled_at));
         if new > 0 {
-            if let Some(times) = times {
-                let first_time = progress.done.missing(start, end).into_iter();
-                times.extend(first_time.map(|(from, to)| (records.partition, from..to, now)));
-            }
-            progress.done.add(start, end, 0);
-            (progress.next, progress.advanced_at) = (progress.next.max(end), now);
             self.latency.record_times(now.since(records.acknowledged_at), new);
+        }
+        let log = history.get(records.partition).filter(|_| !records.is_of_deleted_topic);
+        let Some((progress, log)) = self.partitions.get_mut(&records.partition).zip(log) else { return };
+        // The lag falls only when records are processed, so it is highest just before that.
+        let lag = log.committed_end() - progress.done.next_missing(progress.next);
+        let is_new_offset = progress.done.next_missing(start) < end;
+        if !repeated.is_empty() && !is_new_offset {
+            progress.repeated_at = Some(now);
+        }
+        if new > 0 || is_new_offset {
+            progress.done.add(start, end);
+            progress.next = progress.next.max(end);
+            progress.advanced_at = now;
             self.on_lag(records.partition, lag);
         }
     }
@@ -300,9 +420,14 @@ impl Progress {
     fn new(start: Offset, now: Time) -> Progress {
         Progress {
             start,
+            expects_sent_from: now,
             next: start,
             done: Spans::default(),
-            repeated: Spans::default(),
+            reused: Spans::default(),
+            jumps: Vec::new(),
+            polled_to: start,
+            has_sought: false,
+            sought_from: Offset::ZERO,
             losses_seen: 0,
             advanced_at: now,
             repeated_at: None,
@@ -317,33 +442,42 @@ impl Progress {
         for (lost, _) in log.lost.iter_from(std::mem::replace(&mut self.losses_seen, log.lost.len())) {
             let (start, end) = (lost.batch.base_offset, lost.batch.last_offset + 1);
             self.done.remove(start, end);
-            self.repeated.remove(start, end);
+            if start < self.polled_to {
+                self.reused.add(start, end.min(self.polled_to));
+            }
             self.next = self.next.min(start).max(self.start);
         }
     }
 
-    /// Handles a `poll` that moved the position over the offsets `passed`. Calls `on_records` for each range of
-    /// offsets that has records. The other offsets belong to markers, aborted records or compacted records.
-    fn on_poll(
-        &mut self,
-        passed: Range<Offset>,
-        batches: &[RecordBatch],
-        mut on_records: impl FnMut(&RecordBatch, Range<Offset>),
-    ) {
+    fn on_seek(&mut self) {
+        self.has_sought = true;
+        self.sought_from = self.polled_to;
+    }
+
+    fn jump(&mut self, offsets: Range<Offset>, cause: SkipCause, at: Time) {
+        if !offsets.is_empty() {
+            self.jumps.push(Jump { offsets, cause, at });
+        }
+    }
+
+    /// Handles a `poll` that moved the position over the offsets `passed`. Those that are not in `returned` belong to
+    /// markers, aborted records or compacted records.
+    fn on_poll(&mut self, passed: Range<Offset>, returned: &[Returned], now: Time) {
+        if std::mem::take(&mut self.has_sought) {
+            self.jump(self.polled_to..passed.start, SkipCause::Seek, now);
+        }
+        self.polled_to = self.polled_to.max(passed.end);
         let mut next = passed.start;
-        for batch in batches {
-            for range in record_ranges(batch, next).take_while(|range| range.start < passed.end) {
-                self.pass(next..range.start);
-                next = range.end.min(passed.end);
-                on_records(batch, range.start..next);
-            }
+        for Returned { offsets, .. } in returned {
+            self.pass(next..offsets.start);
+            next = offsets.end;
         }
         self.pass(next..passed.end);
     }
 
     fn pass(&mut self, without_records: Range<Offset>) {
         if !without_records.is_empty() {
-            self.done.add(without_records.start, without_records.end, 0);
+            self.done.add(without_records.start, without_records.end);
         }
     }
 }

@@ -15,10 +15,11 @@ use kafka::collections::Collect;
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
+use kafka::consumer::subscription_state::FetchState;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a reader must have been stuck when the run ends, for the summary to say so.
 pub(super) const SHORTEST_STALL: Micros = Micros(30_000_000);
@@ -41,6 +42,7 @@ struct Diagnosis<'a> {
     seen: &'a Observations<'a>,
     /// The consumers that have recently processed a new record.
     advancing: BTreeSet<NodeId>,
+    exceptions: &'a BTreeMap<(NodeId, TopicPartition), String>,
     /// Whether the reader is the input of a `transform`.
     is_transform: bool,
     why_no_owner: OnceCell<String>,
@@ -51,7 +53,6 @@ pub(super) fn stalls(reader: &ReaderAtEnd<'_>, checks: &Checks, seen: &Observati
     let partitions = reader.measurements.partitions.iter();
     let advancing =
         partitions.filter(|(_, progress)| seen.nodes.now.since(progress.advanced_at) < SHORTEST_STALL);
-    let mut inputs = checks.ledger.transactions.inputs.values().flatten();
     let diagnosis = Diagnosis {
         reader,
         history: &checks.history,
@@ -59,7 +60,8 @@ pub(super) fn stalls(reader: &ReaderAtEnd<'_>, checks: &Checks, seen: &Observati
         advancing: advancing
             .filter_map(|(partition, _)| Some(reader.owners.get(partition)?.node))
             .collect_set(),
-        is_transform: matches!(&reader.reader, Reader::Group(group) if inputs.any(|input| *input.group == **group)),
+        exceptions: &checks.consumption.0.exceptions,
+        is_transform: checks.is_transform(&reader.reader),
         why_no_owner: OnceCell::new(),
     };
     let mut stalls: Vec<Stall> = Vec::new();
@@ -267,6 +269,14 @@ impl Diagnosis<'_> {
                 return Some(format!("{name} has stopped calling `poll`"));
             }
             _ => {}
+        }
+        let mut assigned = consumer.assigned().iter();
+        if assigned.any(|it| it.partition == log.partition && it.state == FetchState::Stopped) {
+            // Only a batch that the consumer cannot decode stops it without an exception that is reported.
+            let exception = self.exceptions.get(&(node, log.partition));
+            let thrown =
+                exception.map_or("on a batch that is corrupt or has an unknown compression type", |it| it);
+            return Some(format!("`poll` has thrown {thrown}, and {name} cannot continue without a seek"));
         }
         let (is_busy, advances) = (self.reader.busy.contains(&node), self.advancing.contains(&node));
         let Some(leader) = leader.filter(|leader| nodes.slot(leader.node).status == Status::Up) else {

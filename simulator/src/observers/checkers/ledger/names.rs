@@ -4,6 +4,7 @@ use super::{Ledger, Outcome, Send, acks_name};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
+use kafka::command::{NodeCommand, ProducerRecord};
 use kafka::ids::TopicPartition;
 use kafka::log::partition_log::BatchInfo;
 use std::sync::Arc;
@@ -28,6 +29,28 @@ impl Names {
 }
 
 impl Ledger {
+    /// Stores the names of a command's records, if it sends several that have names.
+    #[inline]
+    pub(crate) fn keep_names(&mut self, command: &NodeCommand) {
+        let name = |record: &ProducerRecord| RecordName::of(record.value.as_deref());
+        if let NodeCommand::Produce { send, records, .. } = command
+            && records.len() > 1
+            && matches!(name(&records[0]), RecordName::Own(_))
+        {
+            Arc::make_mut(&mut self.names).insert(*send, records.iter().map(name).collect());
+        }
+    }
+
+    /// Returns the name of the record at an index of a `send()` call, if the record has one.
+    pub(in crate::observers::checkers) fn name_at<'a>(
+        &'a self,
+        send: &'a Send,
+        index: usize,
+    ) -> Option<&'a RecordName> {
+        let name = if index == 0 { Some(&send.record) } else { self.names.get(&send.id)?.get(index) };
+        name.filter(|name| name.is_named())
+    }
+
     /// Returns a label that identifies a batch in reports: the value that the scenario gave to the batch's first
     /// record, or else the batch's offset.
     pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {

@@ -222,11 +222,6 @@ impl CleanupHistory {
         self.deletions.get(expired.deletion as usize).copied()
     }
 
-    /// Returns whether, on any replica, retention has deleted this batch or compaction has changed it.
-    pub fn has_touched(&self, batch: &BatchInfo) -> bool {
-        self.cleaned.contains_key(batch) || self.expiry_of(batch).is_some()
-    }
-
     /// Returns whether a replica still has the record at `offset` on its disk. `original` is the record's batch as the
     /// leader appended it.
     pub fn stores(&self, replica: &Seen, original: &BatchInfo, offset: Offset) -> bool {

@@ -24,20 +24,16 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// Checks that each offset holds only one record. Each polled or acknowledged record is compared with the records that
 /// were seen earlier at its offset.
-///
-/// Returns the first offset at which a poll differs from an earlier read. The offset is returned even if the difference
-/// is allowed, for example after an unclean leader election.
 pub(in crate::observers::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
     history: &mut History,
     context: &mut Context<'_>,
-) -> Option<Offset> {
+) {
     if let Delivery::Acked { send, partition, base_offset: Some(offset), broker } = delivery {
         acked_twice(*send, *partition, (*offset, *broker), history, context);
     }
-    let Delivery::Polled { partition, from, batches, .. } = delivery else { return None };
-    let mut differs = None;
+    let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
     let committed_log = history.committed_log_mut(*partition);
     for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
         let header = &batch.header;
@@ -52,13 +48,11 @@ pub(in crate::observers::checkers) fn on_delivery(
                 after.retain(|old| old.base_offset > read.last_offset);
                 committed_log.reads.push(read);
                 committed_log.reads.extend(after);
-                differs.get_or_insert(read.base_offset);
                 report(node, old, read, committed_log, context);
             }
             _ => committed_log.reads.insert(place, read),
         }
     }
-    differs
 }
 
 /// Reports a violation if two different `send()` calls to one partition were acknowledged with the same offset.

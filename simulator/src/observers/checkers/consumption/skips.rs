@@ -1,0 +1,65 @@
+//! Says why a reader has skipped a record.
+
+use super::Progress;
+use kafka::ids::Offset;
+use kafka::time::Time;
+use std::ops::Range;
+
+/// Why a reader will never process an acknowledged record.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum SkipCause {
+    /// The reader's position was below the log start offset. `Audit::deleted_unread` has these records.
+    Overtaken,
+    /// The record was deleted, but the reader's position is not known to have been below the log start offset.
+    Deleted,
+    /// A consumer had no position or committed offset, and `auto.offset.reset` is `latest`.
+    NoOffset,
+    /// A consumer's position was out of range, and `auto.offset.reset` is `latest`.
+    OutOfRange,
+    /// `poll` returned the record, but the application did not process it.
+    Dropped,
+    /// The record got the offset of a lost record that the reader had passed.
+    ReusedOffset,
+    /// The application moved its position with a seek.
+    Seek,
+    /// The position is past the record for another reason, such as an offset that was committed for a deleted topic.
+    Passed,
+}
+
+/// A move of a position past offsets.
+#[derive(Clone, Debug)]
+pub(super) struct Jump {
+    pub offsets: Range<Offset>,
+    pub cause: SkipCause,
+    pub at: Time,
+}
+
+/// What is known about a skipped record.
+pub(super) struct Skipped {
+    pub offset: Offset,
+    pub sent_at: Time,
+    pub is_deleted: bool,
+    pub was_returned: bool,
+}
+
+impl Progress {
+    /// Returns why the reader has skipped a record, unless the cause is [`SkipCause::Overtaken`].
+    pub(super) fn cause_of(&self, record: &Skipped) -> SkipCause {
+        let offset = record.offset;
+        let jump =
+            self.jumps.iter().rfind(|jump| jump.offsets.contains(&offset) && record.sent_at <= jump.at);
+        if let Some(jump) = jump {
+            jump.cause
+        } else if record.was_returned {
+            SkipCause::Dropped
+        } else if self.has_sought && offset >= self.polled_to {
+            SkipCause::Seek
+        } else if self.reused.contains(offset) {
+            SkipCause::ReusedOffset
+        } else if record.is_deleted {
+            SkipCause::Deleted
+        } else {
+            SkipCause::Passed
+        }
+    }
+}

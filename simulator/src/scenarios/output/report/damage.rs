@@ -1,0 +1,125 @@
+//! Words all that the clients of a run have suffered, whether or not Kafka has worked as designed.
+//!
+//! The lines `damage:` of a summary have the reasons. The last line of a run has the same damage in short phrases.
+
+use super::removed::missed_by_readers;
+use crate::observers::checkers::client_side::duplicates_and_disorder;
+use crate::observers::checkers::consumption::{ReaderFigures, SkipCause};
+use crate::observers::trace::layout::{counted, few};
+use crate::scenarios::run::RunResult;
+use crate::simulation::figures::Experience;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The most halted nodes that a summary describes one by one.
+const MOST_HALTS: usize = 3;
+
+fn records(count: u64) -> String {
+    counted(count, "record", "records")
+}
+
+/// Returns the text of each line `damage:`.
+pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> {
+    let mut lines = missed_by_readers(&result.audit);
+    lines.extend(experience.readers.iter().flat_map(skips_with_reasons));
+    lines.extend(experience.stalls_in_words());
+    let mut counts = Vec::new();
+    if result.figures.lost > 0 {
+        counts.push(format!("{} LOST", records(result.figures.lost)));
+    }
+    counts.extend(counted_damage(result, experience));
+    if !counts.is_empty() {
+        lines.push(counts.join("; "));
+    }
+    let halted: Vec<_> = result.world.halted().collect();
+    for halt in halted.iter().take(MOST_HALTS) {
+        let since = if halt.has_restarted { "was restarted" } else { "is still down" };
+        lines.push(format!("{} HALTED at {} ms, and {since}: {}", halt.node, halt.at.millis(), halt.reason));
+    }
+    let others: Vec<&str> = halted.iter().skip(MOST_HALTS).map(|halt| halt.node).collect();
+    if !others.is_empty() {
+        lines.push(format!("{} HALTED too", few(&others, ", ")));
+    }
+    lines
+}
+
+/// Returns a short phrase for each kind of damage, except for lost records and those of [`missed_by_readers`].
+pub(super) fn phrases(result: &RunResult, experience: &Experience) -> Vec<String> {
+    let mut phrases = Vec::new();
+    for reader in &experience.readers {
+        let skips = reader.skips.counts.iter().filter(|((cause, _), _)| reason(*cause, reader).is_some());
+        let skipped: u64 = skips.map(|(_, count)| count).sum();
+        if skipped > 0 {
+            phrases.push(format!("{} SKIPPED {}", reader.name, records(skipped)));
+        }
+    }
+    phrases.extend(experience.stuck_readers());
+    phrases.extend(counted_damage(result, experience));
+    let halted: Vec<&str> = result.world.halted().map(|halt| halt.node).collect();
+    if !halted.is_empty() {
+        phrases.push(format!("{} HALTED", few(&halted, ", ")));
+    }
+    phrases
+}
+
+/// Returns the phrases for the damage that needs no reason, such as failed calls and duplicates.
+fn counted_damage(result: &RunResult, experience: &Experience) -> Vec<String> {
+    let mut phrases = result.figures.damage();
+    let (duplicates, disorder) = duplicates_and_disorder(&result.world.checks);
+    for (count, what) in [(duplicates, "DUPLICATED"), (disorder, "OUT OF ORDER")] {
+        if count > 0 {
+            phrases.push(format!("{} {what}", records(count)));
+        }
+    }
+    for reader in experience.readers.iter().filter(|reader| reader.processed_twice_unasked > 0) {
+        phrases.push(format!("{} processed {} TWICE", reader.name, records(reader.processed_twice_unasked)));
+    }
+    phrases.extend(result.figures.left_over());
+    phrases
+}
+
+/// Returns why a reader has skipped records, or `None` if that needs no line of its own.
+fn reason(cause: SkipCause, reader: &ReaderFigures) -> Option<&'static str> {
+    Some(match cause {
+        // `missed_by_readers` describes these.
+        SkipCause::Overtaken => return None,
+        SkipCause::Seek => return None,
+        SkipCause::Deleted => "deleted before `poll` returned them",
+        SkipCause::NoOffset if reader.is_group => {
+            "it had no committed offset, so auto.offset.reset=latest moved it to the end of the log"
+        }
+        SkipCause::NoOffset => {
+            "it had no position, so auto.offset.reset=latest moved it to the end of the log"
+        }
+        SkipCause::OutOfRange => {
+            "its position was out of range, so auto.offset.reset=latest moved it to the end of the log"
+        }
+        SkipCause::Dropped => "returned by `poll` but not processed, and the position has moved on",
+        SkipCause::ReusedOffset => "after a data loss, new records got offsets that it had already passed",
+        SkipCause::Passed => "its position has moved on, although `poll` never returned them",
+    })
+}
+
+fn skips_with_reasons(reader: &ReaderFigures) -> Vec<String> {
+    let mut by_cause = BTreeMap::<SkipCause, (u64, Vec<&str>)>::new();
+    for ((cause, topic), count) in &reader.skips.counts {
+        let (total, topics) = by_cause.entry(*cause).or_default();
+        *total += count;
+        topics.push(topic.name());
+    }
+    let line = |(cause, (count, topics)): (SkipCause, (u64, Vec<&str>))| {
+        let reason = reason(cause, reader)?;
+        let reason = if count == 1 { reason.replace(" them", " it") } else { reason.to_owned() };
+        Some(format!("{} SKIPPED {} of {}: {reason}", reader.name, records(count), few(&topics, ", ")))
+    };
+    by_cause.into_iter().filter_map(line).collect()
+}
+
+/// Adds the damage and the halted nodes to a run's JSON.
+pub(super) fn add_json(result: &RunResult, experience: &Experience, object: &mut Value) {
+    object["damage"] = lines(result, experience).into();
+    let halted = result.world.halted().map(|halt| {
+        json!({ "node": halt.node, "at_ms": halt.at.millis(), "reason": halt.reason, "restarted": halt.has_restarted })
+    });
+    object["halted"] = halted.collect();
+}
