@@ -255,7 +255,28 @@ fn the_override_file_is_merged_as_compose_does() {
 }
 
 #[test]
-fn ephemeral_storage_gets_a_note() {
+fn storage_that_does_not_last_is_a_risk() {
+    let risks = |files: &[(&str, &str)]| {
+        let (folder, ran) = new(files, "");
+        ran.says(0, &[]);
+        let file = folder.read("x.json").expect("the file exists");
+        file.lines().filter(|line| line.contains("\"Risk: ")).collect::<String>()
+    };
     let pools = POOLS.replace("{ id: 0 }", "{ id: 0, type: ephemeral }");
-    new(&[("s1", KAFKA), ("s2", &pools)], "").1.says(0, &["ephemeral"]);
+    assert!(risks(&[("s1", KAFKA), ("s2", &pools)]).contains("With ephemeral storage, a pod"));
+    assert_eq!(risks(&[("s1", KAFKA), ("s2", POOLS)]), "");
+    let with_zookeeper = "kind: Kafka\nspec:\n  kafka: { version: 3.5.0, replicas: 1 }\n  \
+        zookeeper: { replicas: 1, storage: { type: ephemeral } }\n";
+    let found = risks(&[("s1", with_zookeeper)]);
+    assert!(found.contains("ZooKeeper loses") && found.contains("fewer than three servers"), "{found}");
+    assert!(risks(&[("s1", "log.dirs=/tmp/kafka-logs")]).contains("is in /tmp"));
+    assert_eq!(risks(&[("s1", "log.dirs=/tmpfiles/kafka")]), "");
+    let compose = |mount: &str| {
+        format!(
+            "services:\n  kafka:\n    image: apache/kafka:3.9.0\n    tmpfs: {mount}\n    environment: \
+             {{ KAFKA_NODE_ID: 1, KAFKA_PROCESS_ROLES: 'broker,controller', KAFKA_LOG_DIRS: /data/logs }}\n"
+        )
+    };
+    assert!(risks(&[("s1", &compose("/data:size=1g"))]).contains("on a tmpfs"));
+    assert_eq!(risks(&[("s1", &compose("/run"))]), "");
 }

@@ -78,7 +78,7 @@ fn bad_arguments_are_refused_and_no_file_is_overwritten() {
 /// Returns a folder with `c.json`, in which a producer writes to `orders`. `cluster` has the keys of the cluster.
 fn folder_with(era: &str, cluster: &str, steps: &str) -> Folder {
     let file = format!(
-        r#"{{ "title": "t", "about": ["Note: the disks are guessed"], "cluster": {{ {cluster} }},
+        r#"{{ "title": "t", "about": ["Note: the disks are guessed", "Risk: The disks are old"], "cluster": {{ {cluster} }},
             "verdicts": {{ "{era}": "holds" }}, "steps": [{steps}
             {{ "workload": {{ "by": "producer-1", "to": "orders", "every": "500ms", "for": "1s" }} }}, {{ "run_for": "9s" }}] }}"#
     );
@@ -146,6 +146,7 @@ fn two_voters_are_a_risk_and_leave_sends_unanswered_but_not_failed() {
         "**Unanswered sends:**",
         "quorum has no majority (1 of 2 voters",
         "**Risk:** The KRaft quorum has two voters",
+        "**Risk:** The disks are old",
         "**About the file:** the disks are guessed",
         "the simulator lowers offsets.topic.replication.factor",
     ] {

@@ -31,7 +31,6 @@ mod readers;
 
 pub use errors::coordinator_partition;
 #[cfg(feature = "cli")]
-pub use errors::replication_setting;
 pub use readers::Unread;
 
 use crate::base::facts::LifeEvent;

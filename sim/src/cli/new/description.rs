@@ -46,6 +46,8 @@ pub(super) struct Description {
     /// The `cluster` section of the file.
     pub cluster: Value,
     pub notes: Vec<String>,
+    /// The risks in the user's files that the scenario does not simulate.
+    pub risks: Vec<String>,
     /// For each setting and each topic from the user's files, the first line that has it.
     origins: BTreeMap<String, Place>,
 }
@@ -91,6 +93,7 @@ impl Description {
             busy_topics,
             cluster,
             notes: Vec::new(),
+            risks: importer.notes.risks(),
             origins: BTreeMap::new(),
         };
         description.add_clients(options, incident, &mut importer)?;

@@ -25,6 +25,8 @@ use simulator::scenarios::write::write;
 
 /// The beginning of a line in the `about` of a file that holds a note of `trial new`. `trial report` repeats it.
 pub(in crate::cli) const NOTE: &str = "Note: ";
+/// The beginning of a line in the `about` of a file that holds a risk. `trial report` lists it among its own.
+pub(in crate::cli) const RISK: &str = "Risk: ";
 
 /// The room that is left in a scenario file for its verdicts.
 const VERDICT_BYTES: u64 = 2_000;
@@ -67,8 +69,11 @@ pub(super) fn text(
         _ => with_traffic(incident, description)?,
     };
     value["$schema"] = schema.into();
-    if !description.notes.is_empty() && description.is_given {
-        value["about"] = description.notes.iter().map(|note| format!("{NOTE}{note}")).collect();
+    let notes = description.notes.iter().map(|note| format!("{NOTE}{note}"));
+    let about: Vec<String> =
+        notes.chain(description.risks.iter().map(|risk| format!("{RISK}{risk}"))).collect();
+    if !about.is_empty() && description.is_given {
+        value["about"] = about.into();
     }
     let verdicts = description.eras.iter().map(|era| (era.to_string(), json!("holds")));
     value["verdicts"] = verdicts.collect::<serde_json::Map<_, _>>().into();

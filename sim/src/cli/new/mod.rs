@@ -17,7 +17,7 @@ use super::out::Out;
 use clap::Args;
 use description::Description;
 use incident::{Incident, text};
-pub(super) use incident::{NOTE, random_keys};
+pub(super) use incident::{NOTE, RISK, random_keys};
 use options::Options;
 use simulator::observers::trace::layout::{page, wrapped};
 use simulator::scenarios::file::schema;
@@ -116,7 +116,7 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
         write_whole(&schema_file, &schema())?;
     }
     let notes_of_run = notes_of_run.iter().filter(|_| description.is_given);
-    for note in description.notes.iter().chain(notes_of_run) {
+    for note in description.notes.iter().chain(notes_of_run).chain(&description.risks) {
         out.error(&format!("note: {}\n", wrapped(note, page() - 6).join("\n      ")));
     }
     if description.is_given {

@@ -13,6 +13,8 @@ pub(super) struct Notes {
     lists: BTreeMap<String, (BTreeSet<Arc<str>>, BTreeSet<String>)>,
     /// The numbers of the lines that were not understood, by file. Their text may be part of a password.
     skipped: BTreeMap<Arc<str>, BTreeSet<usize>>,
+    /// Each risk that a scenario cannot hold, with the lines that have it.
+    risks: BTreeMap<&'static str, BTreeSet<String>>,
 }
 
 impl Notes {
@@ -32,6 +34,17 @@ impl Notes {
         names.insert(name.to_owned());
     }
 
+    /// Records that a line allows a loss or an outage that the scenario does not simulate.
+    pub fn risk(&mut self, place: &Place, risk: &'static str) {
+        self.risks.entry(risk).or_default().insert(place.to_string());
+    }
+
+    /// Returns a sentence for each risk.
+    pub fn risks(&self) -> Vec<String> {
+        let sentence = |(risk, places)| format!("{risk}. This is NOT SIMULATED ({})", joined(places));
+        self.risks.iter().map(sentence).collect()
+    }
+
     /// Records a line that was not understood.
     pub fn skip(&mut self, place: &Place) {
         self.skipped.entry(Arc::clone(&place.file)).or_default().insert(place.line);
@@ -47,9 +60,13 @@ impl Notes {
         for (file, lines) in other.skipped {
             self.skipped.entry(file).or_default().extend(lines);
         }
+        for (risk, places) in other.risks {
+            self.risks.entry(risk).or_default().extend(places);
+        }
     }
 
-    /// Returns the notes as sentences. The lists come first, so that the notes about the cluster end the output.
+    /// Returns the notes other than risks as sentences. The lists come first, so that the notes about the cluster
+    /// end the output.
     pub fn into_sentences(mut self) -> Vec<String> {
         let lists = self.lists.iter();
         let lists =

@@ -57,6 +57,8 @@ pub(super) struct Subject {
     pub notes: Vec<String>,
     /// The user's settings that this release does not have.
     pub removed: Vec<String>,
+    /// The risks that the file states in its `about`, because the scenario does not simulate them.
+    pub stated_risks: Vec<String>,
 }
 
 fn steps(json: Value) -> Result<Vec<Step>, String> {
@@ -65,6 +67,7 @@ fn steps(json: Value) -> Result<Vec<Step>, String> {
 
 impl Subject {
     pub fn of(ready: &ValidScenario, target: Option<&Era>, set: &[Given]) -> Result<Subject, Problem> {
+        let risks = ready.scenario().about.iter().filter_map(|line| line.strip_prefix(crate::cli::new::RISK));
         let mut subject = Subject {
             notes: Vec::new(),
             own: OwnApplications::of(ready),
@@ -76,6 +79,7 @@ impl Subject {
             voters: Vec::new(),
             target: target.cloned(),
             removed: Vec::new(),
+            stated_risks: risks.map(str::to_owned).collect(),
         };
         subject.add_traffic(&ready.parsed.source.name)?;
         subject.own.extend_workloads(TRAFFIC);

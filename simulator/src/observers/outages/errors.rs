@@ -34,7 +34,7 @@ pub(crate) enum Cause {
 }
 
 /// Returns the broker setting that gives an internal topic its number of replicas.
-pub fn replication_setting(topic: &str) -> Option<&'static str> {
+fn replication_setting(topic: &str) -> Option<&'static str> {
     match topic {
         OFFSETS_TOPIC => Some("offsets.topic.replication.factor"),
         TRANSACTION_STATE_TOPIC => Some("transaction.state.log.replication.factor"),

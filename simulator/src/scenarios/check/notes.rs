@@ -282,33 +282,43 @@ impl ValidScenario {
         notes
     }
 
-    /// Returns a message for the scenario's author if the `min.insync.replicas` set for an individual broker has no
-    /// effect.
+    /// Returns the `min.insync.replicas` that overrides that of every broker in a KRaft cluster, if there is one.
     ///
     /// This happens with eligible leader replicas (KIP-966). The first active controller stores its own
     /// `min.insync.replicas` as the cluster-wide dynamic default, which takes precedence over each broker's static
     /// config.
-    fn overridden_min_isr(&self, era: &Era) -> Option<String> {
-        let (scenario, brokers) = (self.scenario(), &self.names.brokers);
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn cluster_wide_min_isr(&self, era: &Era) -> Option<usize> {
+        let scenario = self.scenario();
+        if !has_quorum(scenario, era) {
+            return None;
+        }
         let first = match scenario.cluster.controllers {
             Some(Controllers::Combined) => scenario.cluster.first_to_start(),
             _ => self.names.controllers.first()?,
         };
         let features = of_new_cluster(of_node(scenario, era, first).release, &formatted_features(scenario));
-        let minimum = |node: &str| {
-            let given = all_of_broker(scenario, node).into_iter().find(|(name, _)| name == MIN_ISR);
-            given.and_then(|(_, value)| value.trim().parse::<u32>().ok()).unwrap_or(1)
-        };
-        let default = minimum(first);
-        let broker = brokers.iter().find(|broker| minimum(&broker.name) != default)?;
-        features.contains_key(ELR_FEATURE).then(|| {
-            format!(
-                "{MIN_ISR}={value} of {broker} has no effect in {era}. With eligible leader replicas \
-                 (KIP-966), the controller's {MIN_ISR}={default} becomes the dynamic cluster-wide \
-                 default, which overrides each broker's static setting",
-                value = minimum(&broker.name),
-                broker = broker.name
-            )
-        })
+        features.contains_key(ELR_FEATURE).then(|| self.static_min_isr(first))
+    }
+
+    /// Returns the `min.insync.replicas` in the settings of a broker or a controller, or else Kafka's default.
+    fn static_min_isr(&self, node: &str) -> usize {
+        let given = all_of_broker(self.scenario(), node).into_iter().find(|(name, _)| name == MIN_ISR);
+        given.and_then(|(_, value)| value.trim().parse().ok()).unwrap_or(1)
+    }
+
+    /// Returns a message for the scenario's author if the `min.insync.replicas` of a broker has no effect.
+    fn overridden_min_isr(&self, era: &Era) -> Option<String> {
+        let default = self.cluster_wide_min_isr(era)?;
+        let broker = self.names.brokers.iter().find(|broker| self.static_min_isr(&broker.name) != default)?;
+        Some(format!(
+            "{MIN_ISR}={value} of {broker} has no effect in {era}. With eligible leader replicas \
+             (KIP-966), the controller's {MIN_ISR}={default} becomes the dynamic cluster-wide \
+             default, which overrides each broker's static setting",
+            value = self.static_min_isr(&broker.name),
+            broker = broker.name
+        ))
     }
 }

@@ -188,6 +188,21 @@ impl Service {
         Ok(())
     }
 
+    /// Adds the risk that the logs of the service, which is `node`, are only in memory.
+    fn note_tmpfs(&self, node: &Node, notes: &mut Notes) {
+        let volumes = self.items("volumes").filter(|volume| volume.text_at(&["type"]) == Some("tmpfs"));
+        for mount in self.items("tmpfs").chain(volumes.filter_map(|volume| volume.get("target"))) {
+            // The options of a mount follow a colon.
+            let directory = mount.text().and_then(|text| text.split(':').next()).filter(|it| !it.is_empty());
+            if directory.is_some_and(|directory| node.log_directory_below(directory).is_some()) {
+                notes.risk(
+                    &mount.place,
+                    "With its logs on a tmpfs, a container that stops loses all its data",
+                );
+            }
+        }
+    }
+
     /// Returns the number of containers of the service.
     fn replicas(&self, known: &Values, notes: &mut Notes) -> Result<usize, Problem> {
         let Some(given) = self.at(&["deploy", "replicas"]).or(self.at(&["scale"])) else { return Ok(1) };
@@ -248,6 +263,7 @@ pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Pro
         if count > 0 {
             notes.append(own_notes);
             service.note_unread(notes)?;
+            service.note_tmpfs(&node, notes);
             check_count(nodes.len() + count, &node.place)?;
             nodes.extend(std::iter::repeat_n(node, count));
         } else if evidence >= Evidence::ServerOfProfile {

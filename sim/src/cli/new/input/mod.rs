@@ -80,6 +80,13 @@ impl Node {
     pub fn get(&self, name: &str) -> Option<&Property> {
         self.properties.iter().find(|it| it.name == name && !it.value.is_empty())
     }
+
+    /// Returns the setting that puts one of the node's log directories in or below `directory`.
+    fn log_directory_below(&self, directory: &str) -> Option<&Property> {
+        let settings = [self.get("log.dirs").or(self.get("log.dir")), self.get("metadata.log.dir")];
+        let is_below = |path: &str| Path::new(path.trim()).starts_with(directory);
+        settings.into_iter().flatten().find(|setting| setting.value.split(',').any(is_below))
+    }
 }
 
 impl Input {
@@ -167,7 +174,15 @@ fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Problem> {
     check_understood(&source.name, &properties, ConfigKind::Broker)
         .map_err(|problem| problem.help(FORMATS))?;
     let place = Place { file: Arc::from(source.name.as_str()), line: 1 };
-    Ok(Node { place, origin: Origin::File, properties, release: None })
+    let node = Node { place, origin: Origin::File, properties, release: None };
+    // Variables configure a container, whose `/tmp` nothing cleans, and which may have a volume there.
+    if let Some(setting) = node.log_directory_below("/tmp").filter(|it| it.variable.is_none()) {
+        notes.risk(
+            &setting.place,
+            "A log directory is in /tmp, which many systems empty at boot or clean regularly",
+        );
+    }
+    Ok(node)
 }
 
 /// Reads the properties of a producer or a consumer.

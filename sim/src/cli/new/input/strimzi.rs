@@ -150,6 +150,9 @@ fn add_cluster(
     note_unread(kafka.get("spec"), &["kafka"], notes);
     note_unread(Some(spec), &["version", "metadataVersion", "replicas", "config", "storage", "rack"], notes);
     let zookeeper = kafka.at(&["spec", "zookeeper"]).filter(|_| !is_enabled(kafka, "strimzi.io/kraft"));
+    if let Some(zookeeper) = zookeeper {
+        note_zookeeper(zookeeper, notes);
+    }
     let version = spec.get("version").or(kafka.at(&["status", "kafkaVersion"]));
     let release = version.map(|version| (version.as_setting(), version.place.clone()));
     let mut common = config(spec, release.as_ref().and_then(|(release, _)| Era::parse(release).ok()), notes);
@@ -176,7 +179,8 @@ fn add_cluster(
                  `kubectl get kafka,kafkanodepool -o yaml` prints both",
                 )
         })?;
-        let own = log_directories(spec.get("storage"), false, notes);
+        note_storage(spec.get("storage"), notes);
+        let own = log_directories(spec.get("storage"), false);
         input.nodes.extend((0..number(replicas, 1, BROKERS)?).map(|id| node(kafka, Some(id), &own)));
         return Ok(());
     }
@@ -192,13 +196,15 @@ fn add_cluster(
                 .ok_or_else(|| pool.place.problem(format!("this node pool has no `spec.{key}`")))
         });
         let (count, roles) = (number(replicas?, 0, BROKERS)? as usize, roles?);
-        let mut own = log_directories(pool.at(&["spec", "storage"]), zookeeper.is_none(), notes);
+        let mut own = log_directories(pool.at(&["spec", "storage"]), zookeeper.is_none());
         // With ZooKeeper, a pool of controllers is part of a migration.
         if zookeeper.is_none() || roles.as_setting() != "broker" {
             own.push(Property::new("process.roles", &roles.as_setting(), &roles.place));
         }
         if count == 0 {
             notes.at(&pool.place, format!("the node pool {} has no nodes", name(pool)));
+        } else {
+            note_storage(pool.at(&["spec", "storage"]), notes);
         }
         check_count(input.nodes.len() + count, &pool.place)?;
         let next = next_ids(pool).into_iter().flatten().filter(|id| taken.insert(*id));
@@ -245,18 +251,41 @@ fn next_ids(pool: &Yaml) -> Vec<std::ops::RangeInclusive<u64>> {
     text.trim().trim_matches(['[', ']']).split(',').filter_map(range).collect()
 }
 
-/// Returns the settings for storage of the type `jbod` with several volumes, and adds a note for ephemeral storage.
-fn log_directories(storage: Option<&Yaml>, uses_kraft: bool, notes: &mut Notes) -> Vec<Property> {
+/// Returns the first volume of a `storage` that has the type `ephemeral`.
+fn ephemeral(storage: Option<&Yaml>) -> Option<&Yaml> {
     let of_jbod = storage.and_then(|storage| storage.get("volumes")).into_iter().flat_map(Yaml::items);
-    if let Some(disk) =
-        storage.into_iter().chain(of_jbod).find(|it| it.text_at(&["type"]) == Some("ephemeral"))
-    {
-        notes.at(
-            &disk.place,
-            "ephemeral storage is NOT SIMULATED: a pod that is replaced, as in a rolling restart, loses all its data, \
-             but the scenario's disks keep it",
+    storage.into_iter().chain(of_jbod).find(|it| it.text_at(&["type"]) == Some("ephemeral"))
+}
+
+/// Adds the risk of a broker's or a controller's `storage`.
+fn note_storage(storage: Option<&Yaml>, notes: &mut Notes) {
+    if let Some(volume) = ephemeral(storage) {
+        notes.risk(
+            &volume.place,
+            "With ephemeral storage, a pod that is replaced, as in a rolling restart, loses all data on it",
         );
     }
+}
+
+/// Adds the risks of the ZooKeeper ensemble, which a scenario has as a single node.
+fn note_zookeeper(zookeeper: &Yaml, notes: &mut Notes) {
+    if let Some(volume) = ephemeral(zookeeper.get("storage")) {
+        notes.risk(
+            &volume.place,
+            "With ephemeral storage, ZooKeeper loses the cluster's metadata if all its pods are replaced at once",
+        );
+    }
+    if let Some(replicas) = zookeeper.get("replicas").filter(|it| matches!(it.text(), Some("1" | "2"))) {
+        notes.risk(
+            &replicas.place,
+            "With fewer than three servers, ZooKeeper is unavailable while one is down, and no partition gets a new \
+             leader",
+        );
+    }
+}
+
+/// Returns the settings for storage of the type `jbod` with several volumes.
+fn log_directories(storage: Option<&Yaml>, uses_kraft: bool) -> Vec<Property> {
     let volumes =
         storage.and_then(|storage| storage.get("volumes")).filter(|volumes| volumes.items().len() > 1);
     let Some(volumes) = volumes else { return Vec::new() };
