@@ -5,6 +5,7 @@ import { after } from "./run.js";
 import { grouped, h, patch } from "./dom.js";
 import { replicas, SHAPES } from "./logs.js";
 import { isGrouped, nodeRows } from "./nodes.js";
+import { keysOf } from "./records.js";
 import { Links } from "./links.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
@@ -62,6 +63,7 @@ export function clusterView(context) {
       { class: "key" },
       isGrouped(run) && partition && tiles,
       draws("offsets") && `Above each record is its offset${draws("epochs") ? ", and beside it its leader epoch (e0, e1)" : ""}. `,
+      !draws("epochs") && keysOf(run).length > 1 && "Records with the same key have the same colour. ",
       ...(draws("high-watermark") ? ["Records left of the high watermark ", h("span", { class: "mark" }), " are committed. "] : []),
       draws("isr") && "ISR: the in-sync replicas.",
     ),

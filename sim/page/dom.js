@@ -35,6 +35,9 @@ function nodesOf(children) {
   return children.filter((child) => child || child === 0).map((child) => (child instanceof Node ? child : new Text(String(child))));
 }
 
+/** Renders each part of a text that is between backticks as code. @param {string} text */
+export const withCode = (text) => text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? h("code", {}, part) : part));
+
 /**
  * Creates an SVG element.
  * @param {string} tag

@@ -1,7 +1,7 @@
 // The view of a failed `trial test`: a sequence diagram of the requests and faults that explain the failure, with the
 // service's output beside it.
 
-import { h } from "./dom.js";
+import { h, withCode } from "./dom.js";
 
 /** @typedef {import("./run.js").Failure} Failure */
 /** @typedef {import("./run.js").FailureRow} FailureRow */
@@ -88,7 +88,7 @@ function mistakeTag() {
 function laneMark(failure, row) {
   const isFault = row.kind === "fault";
   const place = placeOfLane(failure, row.lane);
-  const words = h("span", { class: "seq-words" }, isFault && h("b", {}, "Fault: "), ...withRecordMarked(failure, row.text), " ", row.is_mistake && mistakeTag());
+  const words = h("span", { class: "seq-words" }, isFault && h("b", {}, "Fault: "), ...(isFault ? withCode(row.text) : withRecordMarked(failure, row.text)), " ", row.is_mistake && mistakeTag());
   const sign = h("span", { class: "seq-sign", "aria-hidden": "true" }, isFault ? "▼" : "●");
   if (row.lane === null) return [centredAt(place, h("span", {}, isFault && sign, " ", words))];
   return [centredAt(place, sign), centredAt(place, words)];

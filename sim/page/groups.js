@@ -93,6 +93,7 @@ function ownerRows(context, group, members) {
   const worst = new Set([...all].sort((one, other) => other.lag - one.lag).slice(0, GROUP_TRACKS));
   const rows = all.filter((one) => worst.has(one) || one.partition === context.partition).map(({ partition: { name }, committed, lag }) => {
     const ownersAt = (/** @type {number} */ at) => members.filter(({ node, owns }) => after(owns, at)?.partitions.includes(name) && (isRealClient(run, node) || isListed(group, node, at)));
+    const waitsAt = (/** @type {number} */ at) => ownersAt(at).length === 1 && Boolean(after(group.state, at)?.revoking?.includes(name));
     const track = timeTrack(context, [group.state, ...members.map(({ owns }) => owns)], (at) => {
       const owners = ownersAt(at);
       // A client that assigns partitions to itself commits offsets without ever joining the group.
@@ -100,11 +101,12 @@ function ownerRows(context, group, members) {
       if (owners.length === 0) return { kind: "bad", prefix: "no running owner ", label: "∅" };
       if (owners.length > 1) return { kind: "bad", prefix: `${few(owners.map(({ node }) => run.name(node)))}: `, label: `${owners.length} owners` };
       const [, prefix = "", label = ""] = /^(.*?)(\d*)$/.exec(run.name(owners[0].node)) ?? [];
+      if (waitsAt(at)) return { kind: "waiting", prefix: `waits for ${prefix}`, label };
       return { kind: `by-${members.indexOf(owners[0]) % 6}`, prefix, label };
     });
     const { offset, times } = mostRepeated(context, members, name);
     const progress = [context.draws("committed-offsets") && (committed === null ? "no commit" : `committed ${committed}`), context.draws("lag") && `lag ${lag}`].filter(Boolean).join(", ");
-    return trackRow(name, track, h("b", {}, few(ownersAt(event).map(({ node }) => run.name(node))) || "∅"), progress && ` · ${progress}`, times > 1 && h("span", { class: "lacks bad" }, `offset ${offset} processed ${times} times`));
+    return trackRow(name, track, h("b", {}, few(ownersAt(event).map(({ node }) => run.name(node))) || "∅"), progress && ` · ${progress}`, waitsAt(event) && h("span", { class: "lacks" }, "must give it up"), times > 1 && h("span", { class: "lacks bad" }, `offset ${offset} processed ${times} times`));
   });
   return [...rows, all.length > rows.length && h("small", {}, `and ${all.length - rows.length} more partitions, none with more lag`)];
 }

@@ -47,6 +47,19 @@ function curveBetween(one, other) {
   return [[start - inset, one.bottom], [(start + end) / 2, Math.max(one.bottom, other.bottom) + depth], [end + inset, other.bottom]];
 }
 
+/**
+ * Returns whether a message that a fault has held back is still held after an event.
+ * @param {import("./run.js").Run} run
+ * @param {import("./run.js").Sent} message
+ * @param {number} event
+ */
+function isHeld(run, { sent, ended, from, to }, event) {
+  if (event < sent || event >= (ended ?? Infinity) || [from, to].some((node) => run.status(node, event) === "down")) return false;
+  // A message whose connection has closed never arrives, so only `holds` tells that it was released. Older traces lack it.
+  const { holds } = run.trace;
+  return !holds || (after(holds, event) ?? []).some((link) => link[0] === from && link[1] === to);
+}
+
 export class Links {
   /**
    * @param {import("./run.js").Run} run
@@ -104,7 +117,7 @@ export class Links {
       return [Number(box.getAttribute("data-box")), new DOMRect(x - origin.x, y - origin.y, width, height)];
     }));
     const cuts = after(run.trace.cuts, event) ?? [];
-    const held = this.held.filter(({ sent, ended, from, to }) => sent <= event && event < (ended ?? Infinity) && [from, to].every((node) => run.status(node, event) !== "down"));
+    const held = this.held.filter((message) => isHeld(run, message, event));
     const ends = [...(arrow ? [[arrow.from, arrow.to]] : []), ...held.map(({ from, to }) => [from, to]), ...this.inUse(context), ...cuts];
     this.drawn = new Set([...new Set(ends.map(([one, other]) => linkKey(one, other)))].slice(0, isGrouped(run) ? LINKS : undefined));
     /** @type {HTMLElement[]} */
@@ -115,7 +128,7 @@ export class Links {
       if (!curve) return null;
       const isOn = (/** @type {{ from: number, to: number }} */ { from, to }) => linkKey(from, to) === key;
       const cut = cuts.filter(([from, to]) => isOn({ from, to }));
-      const [waiting, isSelected] = [held.find(isOn), arrow !== null && isOn(arrow)];
+      const [waiting, isSelected] = [held.filter(isOn).at(-1), arrow !== null && isOn(arrow)];
       const name = `the link between ${run.name(one)} and ${run.name(other)}`;
       const [x, y] = pointOn(curve, curve[1][1] > Math.max(curve[0][1], curve[2][1]) ? 0.25 : 0.5);
       const label = cut.length > 0 ? `✕ ${cut.length === 1 ? "one way" : "cut"}` : waiting && "‖ held";

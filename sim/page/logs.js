@@ -2,7 +2,7 @@
 
 import { after } from "./run.js";
 import { few, grouped, h } from "./dom.js";
-import { copiesOf, isAbortedByApplication, isCleanup, isRemoved, lacking, outcomes, REMOVALS, stored } from "./records.js";
+import { copiesOf, isAbortedByApplication, isCleanup, isRemoved, keysOf, lacking, outcomes, REMOVALS, stored } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
@@ -20,7 +20,7 @@ export const SHAPES = { leader: "◆", follower: "○", neither: "·", paused: "
 export const PARTS = { leader: "leader", follower: "follower", neither: "no role", paused: "paused", down: "down", unknown: "down, disk state unknown" };
 
 /**
- * Renders a batch as a button that follows it.
+ * Renders a batch as a button that follows it. Its colour shows its leader epoch or, in a lesson without epochs, its key.
  * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Copy} copy
@@ -35,8 +35,8 @@ export function batchCell({ run, event, since, meant, record, draws }, partition
   const note = isAborted ? `aborted, but ${caption || "committed"}` : caption;
   const key = id === null || record === undefined ? undefined : `${partition.name}:${id}`;
   const offsets = base === last ? `offset ${base}` : `offsets ${base} to ${last}`;
-  const classes = ["cell", `epoch-${draws("epochs") ? Math.max(0, epoch) % 6 : 0}`, from > since && "fresh", meant.has(name) && "meant", key && key === record && "followed", caption !== undefined && "large", ...states];
-  const title = [`${name}: ${offsets}`, epoch >= 0 && `leader epoch ${epoch}`, ...states].filter(Boolean).join(", ");
+  const classes = ["cell", draws("epochs") ? `epoch-${Math.max(0, epoch) % 6}` : `by-${Math.max(0, keysOf(run).indexOf(batch?.key ?? "")) % 6}`, from > since && "fresh", meant.has(name) && "meant", key && key === record && "followed", caption !== undefined && "large", ...states];
+  const title = [`${name}: ${offsets}`, batch?.key && `key ${batch.key}`, epoch >= 0 && `leader epoch ${epoch}`, ...states].filter(Boolean).join(", ");
   const content = caption === undefined ? [name, epoch >= 0 && draws("epochs") && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, note)];
   return h(key ? "button" : "span", { class: classes.filter(Boolean).join(" "), title, "data-offset": caption === undefined && draws("offsets") && (base === last ? base : `${base}–${last}`), "data-do": key && "follow", "data-value": key }, ...content);
 }

@@ -1,7 +1,7 @@
 // The page that shows a run. One moment is selected, and every panel shows the state at that moment.
 
 import { FORMAT, Run } from "./run.js";
-import { h, inSeconds, patch } from "./dom.js";
+import { h, inSeconds, patch, withCode } from "./dom.js";
 import { Overview } from "./overview.js";
 import { lanesOf, rowsOf, timeOf } from "./rows.js";
 import { captionOf, Timeline } from "./timeline.js";
@@ -25,6 +25,9 @@ import { Slides } from "./slides.js";
  * What the reader has chosen to see.
  * @typedef {{ view: string, partition: string, group: string, record: string | null, story: boolean, slides: boolean, metrics: boolean, allMetrics: boolean }} Choices
  */
+
+/** Returns the title of a run. A failed test is named for its failure, and not for its cluster. @param {import("./run.js").Trace} trace */
+const titleOf = ({ head, failure }) => (failure ? `Failed test: ${failure.headline}` : head.title);
 
 /** The page of a run. */
 export class Page {
@@ -74,11 +77,14 @@ export class Page {
     this.groups = this.chooser("Group", trace.groups, (group) => this.choose({ group }));
     this.caption = h("p", { class: "caption" });
     this.status = h("div", { class: trace.timers.length > 1 ? "status with-timers" : "status" });
+    this.view = h("div", { class: "view" });
+    this.secondRun = h("div");
     this.panels = h("div", { class: "panels" });
     this.comparison = h("div");
     const runHeading = this.other && h("h2", { class: "first-run" }, `First run: ${called(this.run, this.other)}`);
     // In a hands-on session, countdowns are below the diagram, so that they do not move what the user aims at.
-    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, this.comparison, runHeading, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.panels);
+    const firstRun = h("div", {}, runHeading, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.view);
+    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, this.comparison, h("div", { class: this.other ? "two-runs" : undefined }, firstRun, this.secondRun), this.panels);
     this.clock = h("span", { class: "clock" });
     this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected moment", oninput: () => (this.isLive ? this.moveTo(this.run.times[0] + Number(this.slider.value) * 1e5) : this.go(this.rows[Math.min(Number(this.slider.value), this.rows.length - 1)])) });
     this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
@@ -116,7 +122,7 @@ export class Page {
     const facts = [`Kafka ${head.era}`, `seed ${head.seed}`, ...head.set, ...rules.filter((rule) => rule.endsWith("(override)"))];
     const about = [this.questions.length === 0 && head.about.join(" "), rules.length > 0 && `Rules that affected this run: ${rules.join(" · ")}`, "Keys: p play, ← → step, Home, End, f next fault, m all messages, s story, / search. Click a record to follow it."];
     return [
-      h("header", {}, h("h1", {}, head.title), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, text)))),
+      h("header", {}, h("h1", {}, ...withCode(titleOf(this.run.trace))), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, ...withCode(text))))),
       h("section", { class: "overviews", "aria-label": "Overview of the run" }, ...this.overviews.map(({ element }) => element)),
       h(
         "nav",
@@ -403,9 +409,9 @@ export class Page {
     patch(this.status, [...alerts(context), ...(context.draws("timers") ? countdowns(context) : [])]);
     patch(this.comparison, [this.other && now === this.all.at(-1) && comparison(run, this.other)]);
     const causes = ledTo(run, now.place);
+    patch(this.view, view.render(context));
+    patch(this.secondRun, [this.other && beside(context, this.other, this.micros)]);
     patch(this.panels, [
-      h("div", { class: "view" }, ...view.render(context)),
-      h("div", {}, this.other && beside(context, this.other, this.micros)),
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
       h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);
@@ -435,7 +441,7 @@ function open(trace) {
   if (trace.format !== "trial-trace" || trace.version > FORMAT) {
     document.body.append(h("p", {}, `This page reads version ${FORMAT} of the trace format, and was given ${trace.format} ${trace.version}.`));
   } else {
-    document.title ||= trace.head.title;
+    document.title = titleOf(trace);
     shownPage?.player.pause();
     shownPage = new Page(trace, shownPage);
   }

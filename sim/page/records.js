@@ -40,6 +40,16 @@ export function copiesOf(partition, replica) {
   return copies;
 }
 
+/** @type {WeakMap<import("./run.js").Run, string[]>} */
+const KEYS = new WeakMap();
+
+/** Returns the distinct keys of a run's records. @param {import("./run.js").Run} run */
+export function keysOf(run) {
+  const keys = KEYS.get(run) ?? [...new Set(run.trace.partitions.flatMap(({ batches = [] }) => batches.flatMap(({ key }) => key ?? [])))];
+  KEYS.set(run, keys);
+  return keys;
+}
+
 /** @param {Copy} copy @param {number} event */
 export const isRemoved = ({ until }, event) => until !== null && until <= event;
 

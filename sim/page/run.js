@@ -17,7 +17,7 @@
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
 /** @typedef {{ group: string, partitions: string[] }} Owns */
-/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][] } | null>, committed: Record<string, Changes<number | null>> }} Group */
+/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][], revoking?: string[] } | null>, committed: Record<string, Changes<number | null>> }} Group */
 /** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
 /** @typedef {[first: number, last: number, state: string, count: number, holder: string | null]} InFlightRange */
 /** @typedef {{ start: number, end: number, limit?: number, records: InFlightRange[] }} ShareWindow */
@@ -67,6 +67,7 @@
  * @property {number[]} samples
  * @property {string[]} sampled_metrics
  * @property {Changes<[from: number, to: number][]>} cuts
+ * @property {Changes<[from: number, to: number][]>} [holds]
  * @property {Changes<{ kind: string, node: number, about: string, ends_us: number, length_us: number }[]>} timers
  * @property {Group[]} groups
  * @property {Consumer[]} consumers

@@ -23,6 +23,8 @@ async function boxOf(page, selector) {
 
 test("the page of a lost record opens on its sequence diagram, and shows the real owners", async () => {
   const page = await open(view(LOSS, "html"));
+  assert.equal(await page.locator("h1").innerText(), "Failed test: order-11 never reached invoices");
+  assert.doesNotMatch(await page.locator(".seq").innerText(), /`/);
   assert.match(await page.locator(".seq h2").innerText(), /order-11 never reached invoices/);
   assert.match(await page.locator(".clock").innerText(), /^15\.[45]/);
   assert.match(await page.locator(".seq-mistake").innerText(), /OffsetCommit request .* moved past order-11/);

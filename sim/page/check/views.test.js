@@ -219,3 +219,53 @@ test("a trace without the fields that were added after 0.1.0 still opens", async
   assert.doesNotMatch(await page.locator(".diagram").innerText(), /has read: nothing/);
   await page.close();
 });
+
+test("a link is marked as held only until the release", async () => {
+  const page = await openAt("election/unclean", "are acknowledged with acks=all");
+  assert.equal(await page.locator(".link-labels .held").count(), 1);
+  // The released message is still on its way at this row.
+  await page.locator(".rows > li", { hasText: "starts after an unclean shutdown" }).click();
+  assert.equal(await page.locator(".link-labels .held, .links .held").count(), 0);
+  await page.close();
+});
+
+test("without the story, the brokers of both runs are on the screen", async () => {
+  const page = await openAtPoint("quorum/failover-zookeeper-and-kraft", "--beside", "3.9");
+  await press(page, "Story");
+  for (const key of ["", "End"]) {
+    if (key) await page.keyboard.press(key);
+    const brokers = await page.locator(".diagram .node.broker, .beside .replica").evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom <= innerHeight));
+    assert.deepEqual(brokers, Array(6).fill(true));
+  }
+  assert.deepEqual(await layoutProblems(page), []);
+  await page.close();
+});
+
+/** Opens a lesson at its first slide with the given text. @param {string} story @param {string} text */
+async function openSlide(story, text) {
+  const page = await open(view(story, "html"));
+  // With reduced motion, the events between two slides are not played.
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  for (let slide = 0; slide < 40 && !(await page.locator(".caption").innerText()).includes(text); slide++) await page.keyboard.press("ArrowRight");
+  return page;
+}
+
+test("the partition that waits for its owner is marked", async () => {
+  const page = await openSlide("tour/13-consumer-protocol", "has to wait");
+  const waiting = page.locator(".track-row", { hasText: "must give it up" });
+  assert.equal(await waiting.count(), 1);
+  assert.match(await waiting.locator(".span.waiting").last().getAttribute("title") ?? "", /waits for consumer-1/);
+  await page.keyboard.press("End");
+  assert.equal(await waiting.count(), 0);
+  await page.close();
+});
+
+test("each key has its own colour, and consumers show the order in which they have read", async () => {
+  const page = await openSlide("tour/11-keys", "Old records do not move");
+  const colourOf = (/** @type {string} */ name) => page.locator(".diagram .cell", { hasText: name }).evaluate((cell) => getComputedStyle(cell).backgroundColor);
+  assert.equal(await colourOf("ann1"), await colourOf("ann3"));
+  assert.notEqual(await colourOf("ann1"), await colourOf("dan1"));
+  assert.match((await page.locator(".node.consumer").allInnerTexts()).join(), /has read: ann1, ann2, dan1, dan2[^]*has read: ann3, ann1, ann2/);
+  assert.deepEqual(await accessibilityViolations(page), []);
+  await page.close();
+});

@@ -115,6 +115,12 @@ impl<'a> GroupView<'a> {
         }
     }
 
+    /// Returns the partitions that the members of a consumer group (KIP-848) must give up, and have not given up yet.
+    pub fn revoking(self) -> Vec<TopicPartition> {
+        let Some(group) = self.consumer else { return Vec::new() };
+        self.coordinator.topics().named(group.members.values().flat_map(|it| it.assignment.revoking.keys()))
+    }
+
     /// Returns the existing topics to which any member subscribes.
     pub fn subscribed(self) -> BTreeSet<Topic> {
         let Some(group) = self.consumer else {

@@ -10,6 +10,7 @@ use crate::engine::load::{PendingRequest, Usage};
 use crate::observers::timeline::{Machines, Timeline, TimelineContext};
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl World {
@@ -60,6 +61,10 @@ impl Machines for World {
 
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.kernel.network.links.is_cut(from, to)
+    }
+
+    fn holds(&self) -> BTreeSet<(NodeId, NodeId)> {
+        self.kernel.network.links_with_held_packets()
     }
 
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId> {

@@ -178,7 +178,7 @@ impl Schedule {
         add_faults(&mut scenario.steps, faults, *feed);
         let what = if plan.service.is_system() { "--system SYSTEM" } else { "-- COMMAND" };
         let scenario = Scenario {
-            title: format!("The faults that a program had in `trial test` with seed {seed}"),
+            title: format!("A service test with the faults of seed {seed}"),
             about: vec![
                 format!("Run this file with: trial test FILE {what}"),
                 "`verdicts` names the release, and is about Kafka's own guarantees.".to_owned(),

@@ -56,6 +56,7 @@ impl ViewModel<'_> {
             "samples": Value::from_iter(self.moments.samples.iter().map(|event| self.number(*event))),
             "sampled_metrics": metrics.filter(|name| is_sampled(name)).collect::<BTreeSet<_>>(),
             "cuts": self.changes(&details.cuts, |cuts| cuts.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
+            "holds": self.changes(&details.holds, |holds| holds.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
             "timers": self.timers(),
             "groups": self.groups(),
             "consumers": self.consumers(),
@@ -103,6 +104,7 @@ impl ViewModel<'_> {
                     "generation": group.generation,
                     "type": if group.is_consumer_group { "consumer" } else { "classic" },
                     "members": Value::from_iter(members),
+                    "revoking": Value::from_iter(group.revoking.iter().map(ToString::to_string)),
                 })
             });
             json!({ "name": **name, "state": state, "committed": self.offsets(&details.coordinators.committed[name]) })

@@ -240,6 +240,20 @@ impl Network {
         self.flush_all(scheduler, at, |_, to| to == node);
     }
 
+    /// Returns the sender and the receiver of each packet that an injected fault holds back.
+    pub(crate) fn links_with_held_packets(&self) -> std::collections::BTreeSet<(NodeId, NodeId)> {
+        let mut links = std::collections::BTreeSet::new();
+        for connection in self.connections.all() {
+            for direction in [Direction::Forward, Direction::Backward] {
+                if connection.lanes[direction as usize].backlog.iter().any(|parked| parked.held_by.is_some())
+                {
+                    links.insert(connection.ends(direction));
+                }
+            }
+        }
+        links
+    }
+
     /// Removes an injected message fault and sends the messages that it held, calling `released` for each.
     pub(crate) fn release(
         &mut self,

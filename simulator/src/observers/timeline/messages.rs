@@ -62,6 +62,8 @@ pub struct Messages {
     places: BTreeMap<String, usize>,
     under_way: BTreeMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
+    /// Whether a message has been held since the timeline last read which links hold messages.
+    pub(super) has_new_hold: bool,
     /// The event at which cluster startup ended and recording began.
     pub(super) first: EventId,
 }
@@ -110,6 +112,7 @@ impl Messages {
                 if let Some(place) = sent.and_then(|sent| sent.back().copied()) {
                     (self.all[place].fate, self.all[place].was_held) = (Fate::Held, true);
                     self.held.push(place);
+                    self.has_new_hold = true;
                 }
             }
             // There is nothing to record when an injected fault stops holding a message back. The message's arrival is

@@ -40,6 +40,10 @@ impl Timeline {
         if has_fault || event == self.first {
             self.details.read_links(event, nodes, machines);
         }
+        // A release is a fault too.
+        if std::mem::take(&mut self.messages.has_new_hold) || has_fault || event == self.first {
+            self.details.holds.set(event, machines.holds());
+        }
         let has_line = std::mem::replace(&mut self.story_lines, story_lines) < story_lines;
         let has_news = std::mem::take(&mut self.has_note) || !self.changed_replicas.is_empty();
         for replica in self.changed_replicas.drain(..) {

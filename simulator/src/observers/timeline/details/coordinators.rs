@@ -28,6 +28,8 @@ pub struct GroupState {
     /// The id of each member, and whether the coordinator holds its JoinGroup request or, in a consumer group, whether
     /// it has reached the group epoch.
     pub members: Vec<(Arc<str>, bool)>,
+    /// In a consumer group, the partitions that cannot move until their owners have given them up.
+    pub revoking: Vec<TopicPartition>,
 }
 
 /// The histories of all groups and transactions.
@@ -129,6 +131,7 @@ impl Coordinators {
                         .members()
                         .map(|member| (Arc::clone(member.id), has_joined(member.id)))
                         .collect(),
+                    revoking: group.revoking(),
                 }
             });
             update(&mut self.groups, (event, node), name, state);

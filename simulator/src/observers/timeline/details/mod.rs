@@ -24,7 +24,7 @@ use crate::engine::disk::SimDisk;
 use crate::engine::load::{ByActivity, PendingRequest, Usage};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Timestamp;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The state of the machines and of the network, which the processes do not hold.
@@ -38,6 +38,8 @@ pub trait Machines {
     /// Returns the first `most` requests that a broker's handler threads work on or that wait for them.
     fn pending_requests(&self, node: NodeId, most: usize) -> Vec<PendingRequest>;
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool;
+    /// Returns the sender and the receiver of each link on which a fault holds a message back.
+    fn holds(&self) -> BTreeSet<(NodeId, NodeId)>;
     /// Returns the node that stands for a real client in a group, unless its process is known to have ended.
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId>;
 }
@@ -60,6 +62,8 @@ const PENDING_REQUESTS: usize = 40;
 pub struct Details {
     /// The links that are cut, each as sender and receiver.
     pub cuts: Series<Vec<(NodeId, NodeId)>>,
+    /// The links on which a fault holds a message back, each as sender and receiver.
+    pub holds: Series<BTreeSet<(NodeId, NodeId)>>,
     pub timers: Series<Vec<timers::Timer>>,
     pub consumers: consumers::Consumers,
     pub coordinators: coordinators::Coordinators,
