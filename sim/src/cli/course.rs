@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
 use simulator::scenarios::builtin;
-use simulator::scenarios::course::{FIRST, about, chapter_names, is_lesson};
+use simulator::scenarios::course::{FIRST, about, chapter_names, introductions, is_lesson};
 use simulator::scenarios::find::{Answer, Story, answers};
 use simulator::scenarios::problem::Problem;
 use std::path::Path;
@@ -20,11 +20,12 @@ use std::path::Path;
   trial course --all                 list the lessons of all chapters
   trial course \"rolling restart\"     find the stories or the command that answer a question
   trial course acks=1
+  trial course replay a failing seed
   trial course my consumers do nothing
   trial course KIP-101 --format json
 
 `trial run NAME` runs a scenario. Every command that takes a FILE also takes the name of a built-in scenario.
-In JSON, the first object also has the matching `commands`. If no story matches, it has nothing else.
+In JSON, the first object also has the matching `commands` and their `guides`. If no story matches, it has nothing else.
 Exit codes: 0 a story or a command matches, 2 nothing matches.")]
 pub struct Course {
     /// What to search for: a question in plain words, a Kafka setting, a KIP, or the name of a chapter of scenarios.
@@ -68,22 +69,32 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
         print_json(&found, out);
         return Ok(Outcome::AsExpected);
     }
+    let first_lessons = introductions(question.trim_end_matches('/'));
+    if !first_lessons.is_empty() {
+        out.line(&format!("Start with these, from other chapters:\n{}", rows(named(&all, first_lessons))));
+    }
     out.text(&if chapter.is_empty() { described(&found) } else { chapters(&chapter) });
     if let Answer::Story(best) = best {
-        out.line(&format!("`trial run {}` prints the first story in this list.", best.name));
+        let first = first_lessons.first().unwrap_or(&best.name);
+        out.line(&format!("`trial run {first}` prints the first story in this list."));
     }
     Ok(Outcome::AsExpected)
 }
 
+/// Returns the stories with these names, in the same order.
+fn named<'a>(all: &'a [Story], names: &'a [&str]) -> impl Iterator<Item = &'a Story> {
+    names.iter().map(|name| all.iter().find(|story| story.name == *name).expect("the story is built in"))
+}
+
 /// Formats one screen with the first stories and the names of the chapters.
 fn overview(all: &[Story]) -> String {
-    let first = rows(FIRST.iter().filter_map(|name| all.iter().find(|story| story.name == *name)));
+    let first = rows(named(all, FIRST));
     let names = wrapped(&Vec::from_iter(chapter_names()).join(", "), PAGE - 2).join("\n  ");
     let next = [
         ["trial run NAME", "print a story"],
         ["trial view tour/01-replicas", "write the first of 14 lessons for beginners as a web page"],
         ["trial course CHAPTER", "list the stories of a chapter"],
-        ["trial course QUESTION", "find the stories or the command that answer a question"],
+        ["trial course QUESTION", "find the stories that answer a question, or the guide for a task"],
     ];
     let next = table(&next.map(|[command, effect]| vec![format!("  {command}"), effect.to_owned()]), &[1]);
     format!(
@@ -92,18 +103,24 @@ fn overview(all: &[Story]) -> String {
     )
 }
 
-/// Prints one object for each story. The first object also lists the commands.
+/// Prints one object for each story. The first object also lists the commands and their guides.
 fn print_json(found: &[Answer<'_>], out: &mut Out) {
-    let (mut objects, mut commands) = (Vec::new(), Vec::new());
+    let mut objects = Vec::new();
+    let mut commands = Vec::new();
+    let mut guides = Vec::new();
     for answer in found {
         match answer {
             Answer::Story(story) => objects.push(story.json()),
-            Answer::Command(line, _) => commands.push(*line),
+            Answer::Task { command, guide, .. } => {
+                commands.push(*command);
+                guides.push(*guide);
+            }
         }
     }
     if !commands.is_empty() {
         objects.resize(objects.len().max(1), json!({}));
         objects[0]["commands"] = commands.into();
+        objects[0]["guides"] = guides.into();
     }
     objects.iter().for_each(|object| out.line(&object.to_string()));
 }
@@ -128,16 +145,16 @@ fn chapters(stories: &[&Story]) -> String {
     text
 }
 
-/// Formats answers: the name, title and lesson of each story, and each command with the question that it answers.
+/// Formats answers: the name, title and lesson of each story, and the command, question and guide of each task.
 fn described(found: &[Answer<'_>]) -> String {
     let mut text = String::new();
     for answer in found {
         text += &format!("{}\n", answer.name());
         let lines = match answer {
-            Answer::Story(story) => [story.title.as_str(), &story.lesson],
-            Answer::Command(_, question) => [*question, ""],
+            Answer::Story(story) => [story.title.clone(), story.lesson.clone()],
+            Answer::Task { question, guide, .. } => [(*question).to_owned(), format!("Read {guide}")],
         };
-        for line in lines.into_iter().filter(|line| !line.is_empty()) {
+        for line in lines.iter().filter(|line| !line.is_empty()) {
             wrapped(line, PAGE - 2).iter().for_each(|line| text += &format!("  {line}\n"));
         }
         text += "\n";

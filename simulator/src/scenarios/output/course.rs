@@ -41,6 +41,26 @@ pub fn chapter_names() -> impl Iterator<Item = &'static str> {
     CHAPTERS.iter().map(|chapter| chapter.name)
 }
 
+/// Returns the lessons of other chapters that introduce the subject of a chapter.
+#[cfg(any(feature = "cli", test))]
+pub fn introductions(chapter: &str) -> &'static [&'static str] {
+    match chapter {
+        "replication" => &["tour/01-replicas", "tour/02-high-watermark", "tour/03-in-sync-replicas"],
+        "failover" => &["tour/04-failover", "quorum/failover-zookeeper-and-kraft"],
+        "truncation" => &["tour/07-high-watermark-truncation"],
+        "isr" => &["tour/03-in-sync-replicas", "replication/isr-shrink-expand"],
+        "election" => &["tour/04-failover", "tour/06-unclean-election"],
+        "durability" => &["tour/05-acks"],
+        "log" => &["tour/12-retention"],
+        "producer" => &["tour/05-acks", "tour/11-keys"],
+        "groups" => &["tour/09-consumer-groups", "tour/10-rebalance-livelock"],
+        "consumer-protocol" => &["tour/13-consumer-protocol"],
+        "share-groups" => &["tour/14-share-groups"],
+        "transactions" => &["tour/08-transactions"],
+        _ => &[],
+    }
+}
+
 /// Returns the description of a chapter of the course, or an empty string for an unknown chapter.
 pub fn about(chapter: &str) -> &'static str {
     CHAPTERS.iter().find(|known| known.name == chapter).map_or("", |known| known.about)
@@ -85,10 +105,12 @@ pub fn page(all: &[ValidScenario], directory: &str) -> String {
         let scenario_link = link(first, first, directory);
         text += &format!("1. {scenario_link}: {title}\n");
     }
-    text += "\n## Start with a question\n\n| question | scenarios, or a command |\n|---|---|\n";
+    text += "\n## Start with a question\n\n| question | scenarios, or a command and its guide |\n|---|---|\n";
     for question in Question::all() {
         let links = question.stories().map(|path| link(path, path, directory));
-        let answers = Vec::from_iter(links.chain(question.command().map(|line| format!("`{line}`"))));
+        let command = question.command().map(|line| format!("`{line}`"));
+        let guide = question.guide.map(|path| format!("[{path}](../../{path})"));
+        let answers = Vec::from_iter(links.chain(command).chain(guide));
         text += &format!("| {} | {} |\n", question.text.replace("__", "\\_\\_"), answers.join(", "));
     }
     text += "\n## Chapters\n\n";

@@ -13,6 +13,7 @@ use crate::scenarios::course::{FIRST, chapter_of, is_lesson, place};
 use kafka::collections::{Collect, SharedSort};
 use kafka::rules::original_name;
 use serde_json::{Value, json};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
@@ -151,8 +152,12 @@ pub fn what_is_read(read: &str) -> String {
 #[derive(Copy, Clone, Debug)]
 pub enum Answer<'a> {
     Story(&'a Story),
-    /// A command line, with the common question that it answers.
-    Command(&'static str, &'static str),
+    /// A common task, with the command line for it and the path of its page in the manual.
+    Task {
+        question: &'static str,
+        command: &'static str,
+        guide: &'static str,
+    },
 }
 
 impl Answer<'_> {
@@ -160,7 +165,7 @@ impl Answer<'_> {
     pub fn name(self) -> &'static str {
         match self {
             Answer::Story(story) => story.name,
-            Answer::Command(line, _) => line,
+            Answer::Task { command, .. } => command,
         }
     }
 }
@@ -192,9 +197,9 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
         let text = words(known.text);
         let fit = 0.85
             + 0.15 * text.iter().filter(|word| asked.contains_key(*word)).count() as f64 / text.len() as f64;
-        found.extend(
-            known.command().map(|line| (fit * covered(&in_question), Answer::Command(line, known.text))),
-        );
+        if let Some((command, guide)) = known.command().zip(known.guide) {
+            found.push((fit * covered(&in_question), Answer::Task { question: known.text, command, guide }));
+        }
         let stories = known.stories().filter_map(|name| all.iter().find(|story| story.name == name));
         for (place, story) in (0..).zip(stories).filter(|_| covered(&in_question) > 0.0) {
             let score = covered(&|word| in_question(word).max(in_story(story, word) / 2.0));
@@ -213,7 +218,12 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
         if numbers.is_empty() { MIN_SCORE + on_other_subjects } else { 0.0 }.max(best * MIN_RELATIVE_SCORE);
     let mut seen = BTreeSet::new();
     let good = found.into_iter().take_while(|(score, _)| *score >= lowest).map(|(_, answer)| answer);
-    good.filter(|answer| seen.insert(answer.name())).take(MAX_RESULTS).collect()
+    // Two tasks may have the same command.
+    let identity = |answer: &Answer<'_>| match answer {
+        Answer::Story(story) => story.name,
+        Answer::Task { question, .. } => question,
+    };
+    good.filter(|answer| seen.insert(identity(answer))).take(MAX_RESULTS).collect()
 }
 
 /// Returns the words of a question with their typing errors corrected, each with a weight that grows with its rarity.
@@ -227,6 +237,12 @@ fn weighted_words(
         let stories = all.iter().filter(|story| story.words.get(word).is_some_and(is_prominent));
         stories.count() + common.iter().filter(|(_, own)| own.contains(word)).count()
     };
+    // Collected at the first unknown word, because most questions have none.
+    let candidates = LazyCell::new(|| {
+        let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| is_prominent(worth));
+        let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
+        known.map(String::as_str).collect_set()
+    });
     let correction = |word: &str| {
         if word.len() < SHORTEST_TYPO
             || count(word) > 0
@@ -234,11 +250,8 @@ fn weighted_words(
         {
             return None;
         }
-        let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| is_prominent(worth));
-        let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
-        let of_similar_length =
-            known.filter(|known| word.len().abs_diff(known.len()) <= 1).cloned().collect_set();
-        of_similar_length.into_iter().find(|known| strsim::damerau_levenshtein(word, known) == 1)
+        let mut of_similar_length = candidates.iter().filter(|known| word.len().abs_diff(known.len()) <= 1);
+        of_similar_length.find(|known| strsim::damerau_levenshtein(word, known) == 1).map(|&it| it.to_owned())
     };
     let rarity = |count: usize| ((all.len() + common.len()) as f64 / count as f64).ln();
     let weighted = |typed: String| {

@@ -1,4 +1,5 @@
-//! Common questions about Kafka, each with the stories or the command that answer it. `questions.tsv` lists them.
+//! Common questions about Kafka, each with the stories that answer it, and common tasks, each with its command and its
+//! page of the manual. `questions.tsv` lists them.
 
 /// A row of `questions.tsv`.
 #[derive(Copy, Clone, Debug)]
@@ -6,21 +7,25 @@ pub(crate) struct Question {
     pub text: &'static str,
     /// Other words with which people ask the question, such as settings and exceptions.
     pub further_words: &'static str,
+    /// The stories, or the command of a task.
     answer: &'static str,
+    /// The path of the manual's page about a task. `None` if stories answer the question.
+    pub guide: Option<&'static str>,
 }
 
 impl Question {
     pub fn all() -> impl Iterator<Item = Question> {
         include_str!("questions.tsv").lines().skip(1).map(|line| {
             let mut cells = line.split('\t');
-            let mut next = || cells.next().expect("a row of questions.tsv has three cells");
-            Question { text: next(), further_words: next(), answer: next() }
+            let mut next = || cells.next().expect("a row of questions.tsv has at least three cells");
+            let [text, further_words, answer] = [next(), next(), next()];
+            Question { text, further_words, answer, guide: cells.next() }
         })
     }
 
     /// Returns the command that answers the question, if no story does.
     pub fn command(self) -> Option<&'static str> {
-        self.answer.starts_with("trial ").then_some(self.answer)
+        self.guide.map(|_| self.answer)
     }
 
     /// Returns the names of the stories that answer the question, the best first.

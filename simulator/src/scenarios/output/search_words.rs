@@ -1,7 +1,7 @@
 //! Reduces a text to the words by which `trial course` compares a question with the stories.
 //!
-//! Words are converted to lower case and stripped of their endings. Stop words are dropped, and a synonym is replaced
-//! by the word that the stories use.
+//! Words are converted to lower case and stripped of their endings. Stop words are dropped, an abbreviation is
+//! spelled out, and a synonym is replaced by the word that the stories use.
 
 use kafka::collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,24 +36,94 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("write", "written writing wrote publish"),
 ];
 
+/// Each term that the stories use, with its abbreviations. `ISR` is not here, because the stories use it themselves.
+const ABBREVIATIONS: &[(&str, &str)] = &[
+    ("high watermark", "hw hwm highwatermark"),
+    ("log end offset", "leo"),
+    ("last stable offset", "lso"),
+    ("replication factor", "rf"),
+    ("min.insync.replicas", "minisr misr mininsync"),
+    ("under-replicated partitions", "urp"),
+    ("out of sync replicas", "osr oos"),
+    ("eligible leader replicas", "elr"),
+    ("unclean leader election", "ule"),
+    ("preferred leader election", "ple"),
+    ("exactly-once", "eos eo"),
+    ("at-least-once", "alo alos"),
+    ("at-most-once", "amo"),
+    ("transaction", "txn tx trx"),
+    ("transactional.id", "tid txid txnid"),
+    ("transaction coordinator", "tc"),
+    ("two phase commit", "2pc"),
+    ("producer id", "pid"),
+    ("sequence", "seq"),
+    ("consumer group", "cg"),
+    ("dead letter queue", "dlq"),
+    ("dead letter topic", "dlt"),
+    ("ZooKeeper", "zk"),
+    ("garbage collection", "gc stw"),
+    ("out of memory", "oom oome"),
+    ("availability zone", "az"),
+    ("data center", "dc"),
+    ("high availability", "ha"),
+    ("fetch from follower", "fff"),
+    ("retention", "ttl"),
+    ("file descriptor", "fd"),
+    ("database", "db"),
+    ("configuration", "config conf cfg"),
+];
+
 /// Splits a text into normalised words. A compound word, such as `min.insync.replicas` or `acks=1`, yields both the
 /// whole word and its parts. An error code and its exception are the same whole word.
 pub(super) fn words(text: &str) -> Vec<String> {
     static IGNORED: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_set());
-    let inside = |c: char| matches!(c, '=' | '.' | '-' | '_');
     let says_something = |word: &str| {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
         !is_number && !IGNORED.contains(word)
     };
     let mut found = Vec::new();
-    for word in text.split(|c: char| !c.is_alphanumeric() && !inside(c)) {
-        let word = snake_case(word.trim_matches(inside));
-        found.extend(word.split(inside).filter(|part| says_something(part)).map(usual));
-        if word.contains(inside) && word.contains(char::is_alphabetic) {
+    let typed = text.split(|c: char| !c.is_alphanumeric() && !joins_words(c));
+    let mut typed = typed.map(|word| snake_case(word.trim_matches(joins_words))).peekable();
+    while let Some(mut word) = typed.next() {
+        if matches!(word.as_str(), "min" | "minimum")
+            && typed.next_if(|next| abbreviation_in(next).trim_end_matches('s') == "isr").is_some()
+        {
+            word = "minisr".to_owned();
+        }
+        if let Some(term) = spelled_out(&word).filter(|_| says_something(&word)) {
+            found.extend(words(term));
+            continue;
+        }
+        for part in word.split(joins_words).filter(|part| says_something(part)) {
+            match spelled_out(part) {
+                Some(term) => found.extend(words(term)),
+                None => found.push(usual(part)),
+            }
+        }
+        if word.contains(joins_words) && word.contains(char::is_alphabetic) {
             found.push(word.trim_end_matches("_exception").to_owned());
         }
     }
     found
+}
+
+/// Returns whether a character joins the parts of a compound word.
+fn joins_words(character: char) -> bool {
+    matches!(character, '=' | '.' | '-' | '_')
+}
+
+/// Returns a word without its separators and without a number at its end: `rf` for `rf=2`, `minisr` for `min.isr`.
+fn abbreviation_in(word: &str) -> String {
+    word.replace(joins_words, "").trim_end_matches(|c: char| c.is_ascii_digit()).to_owned()
+}
+
+/// Returns the term that a word in lower case abbreviates. The word may be a plural, or have a value.
+fn spelled_out(word: &str) -> Option<&'static str> {
+    static TERMS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
+        ABBREVIATIONS.iter().flat_map(|(term, all)| all.split(' ').map(|short| (short, *term))).collect_map()
+    });
+    let short = abbreviation_in(word);
+    TERMS.get(short.as_str()).or_else(|| TERMS.get(short.strip_suffix('s')?)).copied()
 }
 
 /// Converts a word to lower case, with an underscore where a capital letter has followed a small one.
@@ -126,6 +196,20 @@ mod tests {
         assert_eq!(words("acks=1"), ["ack", "acks=1"]);
         assert_eq!(words("committed, skipping"), words("commit skip"));
         assert_eq!(words("NotEnoughReplicasException").last(), words("NOT_ENOUGH_REPLICAS").last());
+    }
+
+    #[test]
+    fn an_abbreviation_is_the_same_as_its_term() {
+        for (short, long) in [
+            ("HW truncation", "high watermark truncation"),
+            ("RF=2 min ISR", "replication factor min.insync.replicas"),
+            ("rf3, minISR=2", "replication factor min.insync.replicas"),
+            ("URPs", "under-replicated partitions"),
+            ("hanging txns", "hanging transaction"),
+        ] {
+            assert_eq!(words(short), words(long));
+        }
+        assert!(words("has his").iter().all(|word| word == "his"), "`has` is not the plural of `HA`");
     }
 
     #[test]

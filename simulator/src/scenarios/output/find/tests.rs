@@ -43,6 +43,67 @@ fn questions_in_plain_words_find_their_story() {
 }
 
 #[test]
+fn abbreviations_find_their_story() {
+    for (question, wanted) in [
+        ("HW truncation", "truncation/high-watermark"),
+        ("HWM vs LEO", "replication/high-watermark-and-leo"),
+        ("RF=2 min ISR", "replication/min-isr"),
+        ("LSO stuck", "transactions/open-transaction-blocks-readers"),
+        ("URPs", "replication/slow-follower"),
+        ("ELR", "election/last-replica-standing"),
+        ("EOS", "transactions/exactly-once-after-crash"),
+        ("txn timeout", "transactions/transaction-timeout"),
+        ("ZK vs KRaft", "quorum/failover-zookeeper-and-kraft"),
+        ("DLQ", "patterns/retry-and-dead-letter"),
+        ("ULE", "election/unclean"),
+        ("GC pause", "producer/stuck-on-frozen-leader"),
+        ("what happens if I add partitions to a topic", "producer/partitioner-and-key-order"),
+    ] {
+        let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
+        assert!(found.iter().take(2).any(|name| *name == wanted), "{question}: {found:?}");
+    }
+}
+
+#[test]
+fn a_task_finds_its_guide_first() {
+    for (task, wanted) in [
+        ("replay a failing seed", "find-a-failure"),
+        ("cargo test with seeds", "rust-tests"),
+        ("write a scenario", "scenarios"),
+        ("test my service", "test-your-service"),
+        ("test my settings", "test-your-settings"),
+        ("debug a failed test", "debug-a-failure"),
+        ("GitHub Actions", "ci"),
+        ("replace Testcontainers", "from-testcontainers"),
+        ("report on my cluster", "report"),
+        ("teach a failover", "teach-a-failover"),
+        ("test an outbox", "test-an-outbox"),
+        ("test with Postgres", "test-with-postgresql"),
+    ] {
+        let first = answers(&STORIES, task).first().copied();
+        let is_wanted =
+            matches!(first, Some(Answer::Task { guide, .. }) if guide.ends_with(&format!("/{wanted}.md")));
+        assert!(is_wanted, "{task}: {:?}", first.map(Answer::name));
+    }
+}
+
+#[test]
+fn every_guide_has_a_task_and_every_named_page_or_lesson_exists() {
+    let root =
+        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|it| it.join("docs").is_dir());
+    let root = root.expect("the tests run in the repository");
+    let guides = Question::all().filter_map(|question| Some(root.join(question.guide?))).collect_set();
+    assert_eq!(guides.iter().find(|guide| !guide.is_file()), None);
+    for entry in std::fs::read_dir(root.join("docs/guides")).expect("the folder exists") {
+        let path = entry.expect("the folder can be read").path();
+        assert!(guides.contains(&path), "questions.tsv has no task for {}", path.display());
+    }
+    for lesson in STORIES.iter().flat_map(|story| crate::scenarios::course::introductions(story.chapter())) {
+        assert!(STORIES.iter().any(|story| story.name == *lesson), "{lesson} does not exist");
+    }
+}
+
+#[test]
 fn kip_and_issue_numbers_must_match_exactly() {
     for question in ["KIP-405", "kip 405", "what is KIP-405?", "KAFKA-13149"] {
         let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
