@@ -9,6 +9,7 @@ use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SharedSort;
+use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::note::{BrokerNote, Note, ReplicaNote, ZooKeeperNote};
 use std::sync::Arc;
@@ -143,9 +144,17 @@ pub(crate) fn symbols(
     brokers.into_iter().map(symbol).collect()
 }
 
+/// Returns whether the leader counts include internal topics. They do not if one of those has over nine partitions:
+/// with the 50 of Kafka's default, every broker would always show [`MANY`].
+pub(super) fn counts_internal_topics(partitions: &[TopicPartition]) -> bool {
+    !partitions.iter().any(|it| it.partition >= 9 && is_internal(it.topic.name()))
+}
+
 /// Returns how many of the given partitions have this broker as their leader. `partitions` must be sorted.
 pub(crate) fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
+    let counts_internal = counts_internal_topics(partitions);
     let own = broker.partitions().into_iter().filter(|own| partitions.binary_search(own).is_ok());
+    let own = own.filter(|own| counts_internal || !is_internal(own.topic.name()));
     let leads = own.filter(|own| broker.replica(*own).is_some_and(|view| view.role == Role::Leader));
     leads.count() as u32
 }

@@ -9,6 +9,7 @@ use super::Zoom;
 use super::audit_lines::audit;
 use super::columns::{Columns, is_later, is_printed, printed_lines};
 use super::entry::{Entry, Line, Voice};
+use super::lanes::counts_internal_topics;
 use super::layout::{balanced, page, wrapped};
 use super::paint::Paint;
 use super::recorder::Recorder;
@@ -301,7 +302,8 @@ fn heading(input: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut Strin
     let partitions = input.nodes.control_plane().partitions();
     let running_broker_legend = match partitions.len() {
         1 => "L leader  f follower  · neither",
-        _ => "0-9 is the broker's leader count",
+        _ if counts_internal_topics(&partitions) => "0-9 is the broker's leader count",
+        _ => "0-9 is the broker's leader count without internal topics",
     };
     let of_brokers = format!("{running_broker_legend}  # down  z paused");
     let of_logs = "logs show value@leader-epoch; | is the high watermark";
