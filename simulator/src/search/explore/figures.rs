@@ -72,9 +72,8 @@ impl SearchFigures {
         }
     }
 
-    /// Formats the unanalysed failures, the progress, a warning for each group that never formed, and a table of the
-    /// figures that are not zero.
-    pub fn text(&self) -> String {
+    /// Formats the unanalysed failures, the progress, and a warning for each group that never formed.
+    pub fn remarks(&self) -> String {
         let mut text = String::new();
         if !self.not_analysed.is_empty() {
             let mut rows = vec![["NOT ANALYSED: run `trial why` on", "fails by"].map(str::to_owned).to_vec()];
@@ -89,15 +88,17 @@ impl SearchFigures {
             );
             text += &format!("\n{}\n", wrapped(&warning, PAGE).join("\n"));
         }
+        text
+    }
+
+    /// Formats a table of the client figures that are not zero.
+    pub fn client_table(&self) -> String {
         let mut rows = vec![["worst client figures", "value", "trial"].map(str::to_owned).to_vec()];
         let figures = self.figures.iter().filter(|(_, value, _)| *value > 0);
         rows.extend(
             figures.map(|(label, value, seed)| vec![label.clone(), number(*value), format!("seed {seed}")]),
         );
-        if rows.len() > 1 {
-            text += &format!("\n{}", table(&rows, &[]));
-        }
-        text
+        if rows.len() > 1 { format!("\n{}", table(&rows, &[])) } else { String::new() }
     }
 
     /// Adds the figures to the JSON summary of a search.
@@ -130,7 +131,7 @@ mod tests {
         for _ in 0..2 {
             let mut worst = SearchFigures::default();
             all.iter().for_each(|trial| worst.add(trial));
-            let text = worst.text();
+            let text = worst.remarks() + &worst.client_table();
             assert!(text.contains("group g NEVER FORMED in 2 trials (first with seed 1)"), "{text}");
             assert!(text.trim_end().ends_with("seed 2") && !text.contains("lost"), "{text}");
             all.reverse();

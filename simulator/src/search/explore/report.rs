@@ -122,7 +122,12 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
 pub fn summary_with(figures: &SearchFigures, summary: &Summary, millis: u64) -> String {
     // The number of a guided trial is not a seed that `trial replay` could repeat.
     let noun = if figures.progress.is_some() { "trial" } else { "seed" };
-    summary_naming_by(noun, summary, millis) + &figures.text()
+    let mut text = summary_naming_by(noun, summary, millis) + &figures.remarks();
+    // The table is long, and would separate a failure from the advice on what to do with it.
+    if summary.failing == 0 {
+        text += &figures.client_table();
+    }
+    text
 }
 
 /// Formats the summary of a search. `noun` is the word in front of the number that identifies a trial.
