@@ -282,6 +282,9 @@ pub struct Sweep {
     /// Run the scenario with each value of the setting and with every seed from A up to, but not including, B.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
+    /// The number of threads for the runs.
+    #[command(flatten)]
+    pub workers: Workers,
     /// The rules to override.
     #[command(flatten)]
     pub overrides: Overrides,

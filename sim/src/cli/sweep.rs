@@ -53,7 +53,8 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let mut rows = Vec::new();
     let place = place(arguments)?;
-    jobs::in_order(
+    jobs::in_order_on(
+        arguments.workers.jobs,
         all.len(),
         |index| {
             let ready = &all[index];
@@ -146,7 +147,8 @@ fn from_seeds(
     }
     let mut samples = Vec::new();
     let mut spreads = Vec::new();
-    jobs::in_order(
+    jobs::in_order_on(
+        arguments.workers.jobs,
         runs,
         |index| {
             let (ready, seed) = (&all[index / many], seeds.start() + (index % many) as u64);
