@@ -3,23 +3,28 @@
 use super::Outcome;
 use super::out::Out;
 use clap::Args;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::reference::{conditions, settings, verbs};
+use kafka::config::{ConfigKind, Definition};
+use simulator::scenarios::problem::{Problem, either};
+use simulator::scenarios::reference::{self, conditions, settings, verbs};
+
+/// The topics that list what a scenario file can contain.
+const LISTS: [&str; 3] = ["verbs", "conditions", "settings"];
 
 /// Show help for a command or for scenario files.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial help run                 help for a command, like `trial run --help`
   trial help verbs               the steps and conditions that a scenario can contain
-  trial help verbs power_off     help for the `power_off` step
+  trial help power_off           help for a step, a condition or a setting with this name
+  trial help verbs power         the steps and conditions whose names contain `power`
   trial help conditions          the conditions for `run_until`, `expect` and `when`
   trial help settings            the settings of topics, clients, brokers and machines
   trial help settings linger     the settings whose names contain `linger`
 
 `trial help settings` shows the defaults of Kafka 3.9.2. A run uses the defaults of the release that it simulates.")]
 pub struct Help {
-    /// The help topic: a command name, `conditions`, `settings`, or `verbs` for the steps of a scenario. If no topic is
-    /// given, a summary is printed.
+    /// The name of a command, a step, a condition or a setting; or one of the lists `verbs` (the steps of a scenario),
+    /// `conditions` and `settings`. Without it, a summary is printed.
     pub what: Option<String>,
     /// List only the entries of the help topic whose names contain this text.
     #[arg(value_name = "NAME")]
@@ -30,10 +35,10 @@ pub struct Help {
 pub fn help(arguments: &Help, out: &mut Out) -> Result<Outcome, Problem> {
     let name = arguments.name.as_deref();
     let (text, kind) = match arguments.what.as_deref() {
-        Some("verbs") => (verbs(name.unwrap_or_default()), "step or condition"),
+        Some("verbs" | "steps") => (verbs(name.unwrap_or_default()), "step or condition"),
         Some("conditions") => (conditions(name.unwrap_or_default()), "condition"),
         Some("settings") => (settings(name.unwrap_or_default()), "setting"),
-        what => return of_command(what, name),
+        what => return of_word(what, name, out),
     };
     let name = name.unwrap_or_default();
     let text = text.ok_or_else(|| {
@@ -45,24 +50,51 @@ pub fn help(arguments: &Help, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Prints the `--help` text of a command.
-fn of_command(what: Option<&str>, more: Option<&str>) -> Result<Outcome, Problem> {
+/// Prints the help for a command, or for what a scenario file calls by this name. Without a name, prints the summary.
+fn of_word(what: Option<&str>, more: Option<&str>, out: &mut Out) -> Result<Outcome, Problem> {
     if let (Some(topic), Some(extra_argument)) = (what, more) {
         return Err(Problem::new(format!("unexpected argument `{extra_argument}` after `{topic}`")).help(
             "give only one help topic. To search a topic by name, use `trial help verbs NAME`, \
              `trial help conditions NAME` or `trial help settings NAME`",
         ));
     }
-    let command = super::overview::parser();
-    let known: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
-    if let Some(what) = what.filter(|what| !known.contains(what)) {
-        let problem = Problem::new(format!("there is no command `{what}`"));
-        return Err(problem.near_or_list(what, known.into_iter().chain(["verbs", "conditions", "settings"])));
+    let parser = super::overview::parser();
+    let commands: Vec<&str> = parser.get_subcommands().map(clap::Command::get_name).collect();
+    if let Some(word) = what.filter(|word| !commands.contains(word)) {
+        let text = reference::of_word(word).or_else(|| without_effect(word));
+        out.text(&text.ok_or_else(|| unknown(word, &commands))?);
+        return Ok(Outcome::AsExpected);
     }
     let words = [super::name::typed()].into_iter().chain(what).chain(["--help"]);
-    if let Err(help) = command.try_get_matches_from(words) {
+    if let Err(help) = parser.try_get_matches_from(words) {
         // If the help cannot be printed, an error message cannot be printed either.
         let _ = help.print();
     }
+    if let Some(word) = what.filter(|word| reference::names().iter().any(|name| name == word)) {
+        out.line(&format!("\n`{word}` also has a meaning in scenario files.\n"));
+        out.text(&reference::of_word(word).expect("the help has an entry for each of its names"));
+    }
     Ok(Outcome::AsExpected)
+}
+
+/// Returns the help for a Kafka setting that the reference omits, or `None` if Kafka has no such setting.
+fn without_effect(name: &str) -> Option<String> {
+    let is_setting = ConfigKind::ALL.into_iter().any(|kind| Definition::find(kind, name).is_some());
+    is_setting.then(|| format!("{name} is a Kafka setting that has no effect on a scenario.\n"))
+}
+
+/// Returns the error for a word that has no help.
+fn unknown(word: &str, commands: &[&str]) -> Problem {
+    let of_files = reference::names();
+    let known: Vec<&str> =
+        commands.iter().copied().chain(LISTS).chain(of_files.iter().map(String::as_str)).collect();
+    let problem = Problem::new(format!("there is no command, step, condition or setting `{word}`"));
+    match &reference::meant_by(word, &known)[..] {
+        [] => problem
+            .help(
+                "`trial help` lists the commands; `trial help verbs` and `trial help settings` list the rest",
+            )
+            .help("`trial course QUESTION` finds a story or a guide"),
+        meant => problem.help(format!("did you mean {}?", either(meant))),
+    }
 }

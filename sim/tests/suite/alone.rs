@@ -1,6 +1,7 @@
 //! Runs the `trial` binary in an empty folder. Every example of every `--help` must work there, and the scenarios built
 //! into the binary must equal those of the repository.
 
+use crate::folder::Folder;
 use crate::size;
 use std::path::Path;
 use std::process::{Command, Output};
@@ -208,6 +209,43 @@ fn the_course_answers_questions() {
         assert!(story["file"].as_str().is_some_and(|file| file.starts_with("scenarios/groups/")), "{line}");
     }
     course(&["kubernetes"], 2);
+    let failover = Vec::from_iter(course(&["failover"], 0).lines().take(3).map(str::to_owned)).join("\n");
+    assert!(
+        failover.contains("tour/04-failover") && failover.contains("failover-zookeeper-and-kraft"),
+        "{failover}"
+    );
+    assert!(course(&["replay a failing seed"], 0).contains("Read docs/guides/find-a-failure.md"));
+}
+
+#[test]
+fn help_finds_a_step_a_condition_or_a_setting() {
+    let folder = Folder::with(&[]);
+    for (word, code, parts) in [
+        ("hold", 0, &["Steps", "hold Holds"][..]),
+        (
+            "isr",
+            0,
+            &["Conditions", "isr In the cluster metadata", "See also: ", "transaction.state.log.min.isr"],
+        ),
+        ("min.insync.replicas", 0, &["Topics", "Brokers"]),
+        ("power-off", 0, &["power_off "]),
+        ("linger", 0, &["linger.ms 0"]),
+        ("also_check", 0, &["Keys of a scenario file"]),
+        ("disk", 0, &["Usage: trial disk", "Steps", "The machines of brokers"]),
+        ("ssl.keystore.location", 0, &["has no effect"]),
+        ("min.insync.replica", 2, &["did you mean `min.insync.replicas`?"]),
+        ("crash", 2, &["did you mean `kill` or `power_off`?"]),
+    ] {
+        folder.trial(&format!("help {word}")).says(code, parts);
+    }
+}
+
+#[test]
+fn a_command_for_one_scenario_lists_the_stories_of_a_chapter() {
+    for command in ["view", "why", "shrink"] {
+        let ran = Folder::with(&[]).trial(&format!("{command} durability"));
+        ran.says(2, &["`durability` is a chapter", "`durability/acks`"]);
+    }
 }
 
 #[test]

@@ -8,8 +8,11 @@ use crate::observers::trace::layout::{PAGE, table, wrapped};
 use crate::scenarios::builtin;
 use crate::scenarios::eras::with_zookeeper;
 use crate::scenarios::file::strict_schema;
+use crate::scenarios::problem::near;
 use crate::scenarios::text::aliases::Scope;
+use crate::scenarios::text::slips;
 use crate::scenarios::write::inline;
+use kafka::collections::Collect;
 use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -108,6 +111,12 @@ struct Entry {
     example: Option<String>,
 }
 
+impl Entry {
+    fn names(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.name).chain(&self.older_name)
+    }
+}
+
 /// A map from each action (such as `kill`) or condition of scenario files to its shortest example. The map key is a
 /// pair: the kind of keyword ([`Scope`]), and the keyword's name in the help text.
 type Examples = BTreeMap<(Scope, String), String>;
@@ -147,14 +156,79 @@ fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
 
 /// Returns the help text for the simulated settings whose names contain `wanted`, or `None` if none matches.
 pub fn settings(wanted: &str) -> Option<String> {
+    text(setting_parts(), wanted)
+}
+
+/// Returns the help for every step, condition, setting and key of a scenario file that is called `word`. If there is
+/// none, returns the help for those that have `word` as a part of their name, as `linger.ms` has `linger`.
+pub fn of_word(word: &str) -> Option<String> {
+    let parts = all_parts();
+    let word = in_words(word);
+    let is_called = |entry: &Entry| entry.names().any(|name| in_words(name) == word);
+    let has_word = |entry: &Entry| entry.names().any(|name| in_words(name).contains(&word));
+    let Some(mut text) = selected(&parts, is_called) else { return selected(&parts, has_word) };
+    let others = parts.iter().flat_map(|part| &part.entries).filter(|it| has_word(it) && !is_called(it));
+    let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_set());
+    if !others.is_empty() {
+        text += &format!("\n{}\n", wrapped(&format!("See also: {}", others.join(", ")), PAGE).join("\n"));
+    }
+    Some(text)
+}
+
+/// Returns the names of all steps, conditions, settings and keys that the help describes.
+pub fn names() -> Vec<String> {
+    all_parts().into_iter().flat_map(|part| part.entries).map(|entry| entry.name).collect()
+}
+
+/// Returns the names among `known` that a user may have meant by `word`, such as `kill` for `crash`.
+pub fn meant_by<'a>(word: &str, known: &[&'a str]) -> Vec<&'a str> {
+    let mut meant = slips::by_other_name(word, known);
+    if meant.is_empty() {
+        meant.extend(near(word, known.iter().copied()));
+    }
+    meant.dedup();
+    meant
+}
+
+/// Returns a name in lower case with a space around each of its words, so that only whole words match.
+fn in_words(name: &str) -> String {
+    format!(" {} ", slips::snake_case(name).replace(['.', '_'], " "))
+}
+
+/// Returns all sections, with short headings for steps and conditions.
+fn all_parts() -> Vec<Part> {
+    let mut parts = forms(&[
+        ("Steps (`trial help verbs` lists all):", Scope::Step),
+        (
+            "Conditions, for `run_until`, `expect` and `when` (`trial help conditions` lists all):",
+            Scope::Condition,
+        ),
+    ]);
+    parts.extend(setting_parts());
     let schema = strict_schema();
-    let plain = |name: &str, about: &str| Entry {
+    for (head, object) in
+        [("Keys of a scenario file:", &schema), ("Keys of `cluster`:", &schema["$defs"]["Cluster"])]
+    {
+        let entries = parts_of(&schema, object).iter().map(|(name, about)| plain(name, about)).collect();
+        parts.push(Part { head: head.to_owned(), entries });
+    }
+    parts
+}
+
+/// Returns an entry that has only a name and a description.
+fn plain(name: &str, about: &str) -> Entry {
+    Entry {
         name: name.to_owned(),
         older_name: None,
         about: about.to_owned(),
         parts: Vec::new(),
         example: None,
-    };
+    }
+}
+
+/// Builds the help sections that list the simulated settings.
+fn setting_parts() -> Vec<Part> {
+    let schema = strict_schema();
     let of_kafka = |kind: ConfigKind| {
         let all = Definition::all(kind).iter().filter(move |known| has_an_effect(kind, known.name));
         all.map(|known| plain(known.name, &default_of(known)))
@@ -166,15 +240,18 @@ pub fn settings(wanted: &str) -> Option<String> {
     };
     let newest = with_zookeeper().next_back().expect("at least one supported release has ZooKeeper");
     let part = |head: &str, entries: Vec<Entry>| Part { head: head.to_owned(), entries };
-    let parts = vec![
+    vec![
         part(SETTINGS, Vec::new()),
         part(
             &format!("Topics (`topics`), with the default values of release {newest}:"),
             ours(&OF_TOPICS).into_iter().chain(of_kafka(ConfigKind::Topic)).collect(),
         ),
-        part("Producers (for example, `producer-1` in `clients`):", of_kafka(ConfigKind::Producer).collect()),
         part(
-            "Consumers (for one consumer: `consumer-1` in `clients`; for all consumers: `consumers`):",
+            "Producers (for example, `producer-1` in `clients`), with the default values:",
+            of_kafka(ConfigKind::Producer).collect(),
+        ),
+        part(
+            "Consumers (for one consumer: `consumer-1` in `clients`; for all consumers: `consumers`), with the default values:",
             of_kafka(ConfigKind::Consumer).collect(),
         ),
         part(
@@ -182,7 +259,7 @@ pub fn settings(wanted: &str) -> Option<String> {
             ours(&OF_APPLICATIONS),
         ),
         part(
-            "Brokers (for all brokers: `settings`; for one broker: `brokers`):",
+            "Brokers (for all brokers: `settings`; for one broker: `brokers`), with the default values:",
             of_kafka(ConfigKind::Broker).collect(),
         ),
         part("The network (`network`):", keys_of("Network")),
@@ -192,8 +269,7 @@ pub fn settings(wanted: &str) -> Option<String> {
             "Exceptions and varying processing times of group members (`application`):",
             keys_of("Application"),
         ),
-    ];
-    text(parts, wanted)
+    ]
 }
 
 /// Builds the help entry for one scenario action (such as `kill`) or condition from the JSON Schema. If the keyword has
@@ -332,13 +408,17 @@ fn keep(scope: Scope, name: &str, argument: &Value, found: &mut Examples) {
 
 /// Formats the given sections of the help for scenario files. Includes only the entries whose names contain `wanted`,
 /// with their headings. Returns `None` if no entry matches.
-fn text(parts: Vec<Part>, wanted: &str) -> Option<String> {
-    let is_wanted = |entry: &Entry| {
-        entry.name.contains(wanted) || entry.older_name.iter().any(|name| name.contains(wanted))
-    };
-    if !parts.iter().any(|part| part.entries.iter().any(is_wanted)) {
-        return None;
-    }
+fn text(mut parts: Vec<Part>, wanted: &str) -> Option<String> {
+    // A section without entries is an introduction, which only the full list has.
+    let introduction = parts.extract_if(.., |part| part.entries.is_empty()).filter(|_| wanted.is_empty());
+    let introduction: String =
+        introduction.map(|part| wrapped(&part.head, PAGE).join("\n") + "\n\n").collect();
+    let text = selected(&parts, |entry| entry.names().any(|name| name.contains(wanted)))?;
+    Some(introduction + &text)
+}
+
+/// Formats the entries for which `is_wanted` holds, under their headings. Returns `None` if there is none.
+fn selected(parts: &[Part], is_wanted: impl Fn(&Entry) -> bool) -> Option<String> {
     let mut text = String::new();
     for part in parts {
         let mut rows = Vec::new();
@@ -348,13 +428,12 @@ fn text(parts: Vec<Part>, wanted: &str) -> Option<String> {
             let example = entry.example.iter().filter(|example| example.len() <= LONGEST_EXAMPLE);
             rows.extend(example.map(|example| vec![String::new(), example.clone()]));
         }
-        if rows.is_empty() && !wanted.is_empty() {
-            continue;
+        if !rows.is_empty() {
+            wrapped(&part.head, PAGE).iter().for_each(|line| text += &format!("{line}\n"));
+            text += &format!("{}\n", table(&rows, &[1]));
         }
-        wrapped(&part.head, PAGE).iter().for_each(|line| text += &format!("{line}\n"));
-        text += &format!("{}\n", table(&rows, &[1]));
     }
-    Some(text.trim_end().to_owned() + "\n")
+    (!text.is_empty()).then(|| text.trim_end().to_owned() + "\n")
 }
 
 #[cfg(test)]

@@ -208,19 +208,22 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
             if known.contains(&"verdicts") {
                 known.insert(0, format::KEY);
             }
-            let other = slips::by_other_name(given, &known);
-            match near(given, known.iter().copied().chain(expected.iter().map(String::as_str))) {
-                _ if slips::belongs_in_records(given, &known) => problem.help(slips::RECORDS_STEP),
-                _ if slips::belongs_in_machines(given, &known) => problem.help(slips::MACHINES),
-                _ if !other.is_empty() => {
-                    let suggestions = either(&other);
-                    problem.help(format!("did you mean {suggestions}?"))
-                }
-                Some(similar_name) => problem.help(format!("did you mean `{similar_name}`?")),
-                None => {
-                    let valid_names = crate::scenarios::problem::list(&known);
-                    problem.help(format!("expected one of {valid_names}"))
-                }
+            let similar = near(given, known.iter().copied().chain(expected.iter().map(String::as_str)));
+            let mut meant = slips::by_other_name(given, &known);
+            if meant.is_empty() {
+                meant.extend(similar);
+            }
+            if meant.is_empty() && matches!(scope, Scope::Step | Scope::Condition) {
+                meant = slips::by_its_words(given, &known);
+            }
+            if slips::belongs_in_records(given, &known) {
+                problem.help(slips::RECORDS_STEP)
+            } else if slips::belongs_in_machines(given, &known) {
+                problem.help(slips::MACHINES)
+            } else if meant.is_empty() {
+                problem.near_or_list(given, known)
+            } else {
+                problem.help(format!("did you mean {}?", either(&meant)))
             }
         }
         SerdeMessage::Plain(text) if error.is_eof() => Problem::new(describe_eof(text))
@@ -408,6 +411,27 @@ mod tests {
         assert!(problem(&"[".repeat(100_000)).starts_with("x.json:1:1: "));
         assert!(problem(&format!("{{\"steps\": {}", "[".repeat(100_000))).contains("x.json:1:"));
         assert!(problem(" \n").contains("is empty"));
+    }
+
+    #[test]
+    fn an_unknown_condition_gets_a_suggestion_and_the_valid_names_are_listed_once() {
+        let said = |names: &[&str]| {
+            let steps =
+                Vec::from_iter(names.iter().map(|name| format!(r#"{{"expect": {{"{name}": "x"}}}}"#)));
+            problem(&format!("{{{REST}, \"steps\": [{}]}}", steps.join(", ")))
+        };
+        for (given, meant) in [
+            ("stable", "group"),
+            ("processed_twice", "results"),
+            ("groupIsStable", "group"),
+            ("high_watermark", "replica"),
+            ("consumer_lag", "lag"),
+        ] {
+            let said = said(&[given]);
+            assert!(said.contains(&format!("did you mean `{meant}`?")), "{said}");
+        }
+        let said = said(&["sunny", "cloudy", "windy"]);
+        assert_eq!((said.lines().count(), said.matches("`caught_up`").count()), (3, 1), "{said}");
     }
 
     #[test]

@@ -42,6 +42,8 @@ pub struct Place {
 const LONGEST_LINE: usize = 200;
 /// The maximum width of an error message, in characters.
 const WIDTH: usize = 110;
+/// The beginning of a help line that lists all valid names.
+const VALID_NAMES: &str = "expected one of";
 
 impl Problem {
     /// Creates an input error that has no position in a file.
@@ -74,7 +76,8 @@ impl Problem {
         self
     }
 
-    /// Combines several input errors: returns the first one, with the others attached in `more`.
+    /// Combines several input errors: returns the first one, with the others attached in `more`. Of several errors with
+    /// the same list of valid names, only the first keeps that list.
     ///
     /// # Panics
     /// If `problems` is empty.
@@ -82,7 +85,14 @@ impl Problem {
     pub fn first_of(problems: impl IntoIterator<Item = Problem>) -> Problem {
         let mut problems = problems.into_iter();
         let first = problems.next().expect("there is at least one problem");
-        Problem { more: problems.collect(), ..first }
+        let mut earlier_help = first.help.clone();
+        let mut more = Vec::new();
+        for mut problem in problems {
+            problem.help.retain(|help| !(help.starts_with(VALID_NAMES) && earlier_help.contains(help)));
+            earlier_help.extend(problem.help.iter().cloned());
+            more.push(problem);
+        }
+        Problem { more: more.into(), ..first }
     }
 
     /// Adds advice to an error message about the unknown name `given`. The advice suggests the most similar name in
@@ -94,10 +104,7 @@ impl Problem {
         match near(given, known.iter().copied()) {
             Some(similar_name) => self.help(format!("did you mean `{similar_name}`?")),
             None if known.is_empty() => self,
-            None => {
-                let valid_names = list(&known);
-                self.help(format!("expected one of {valid_names}"))
-            }
+            None => self.help(format!("{VALID_NAMES} {}", list(&known))),
         }
     }
 

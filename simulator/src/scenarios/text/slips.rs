@@ -178,6 +178,39 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("up", &["alive"]),
     ("running", &["alive"]),
     ("down", &["not"]),
+    ("dead", &["not"]),
+    ("stable", &["group"]),
+    ("rebalanced", &["group"]),
+    ("rebalancing", &["group"]),
+    ("joined", &["group"]),
+    ("members", &["group"]),
+    ("generation", &["group"]),
+    ("assigned", &["owns"]),
+    ("assignment", &["owns"]),
+    ("processed", &["results"]),
+    ("twice", &["results"]),
+    ("duplicate", &["results"]),
+    ("duplicated", &["results"]),
+    ("duplicates", &["results"]),
+    ("consumed", &["read"]),
+    ("received", &["read"]),
+    ("delivered", &["acked", "read"]),
+    ("acknowledged", &["acked"]),
+    ("produced", &["acked"]),
+    ("sent", &["acked"]),
+    ("rejected", &["failed"]),
+    ("elected", &["leader", "controller"]),
+    ("high_watermark", &["replica"]),
+    ("hw", &["replica"]),
+    ("log_end_offset", &["replica"]),
+    ("leo", &["replica"]),
+    ("truncated", &["replica"]),
+    ("replicated", &["replica", "isr"]),
+    ("lso", &["last_stable_offset"]),
+    ("aborted", &["transaction"]),
+    ("latency", &["waited"]),
+    ("errors", &["metric"]),
+    ("no_send_failed", &["metric"]),
 ];
 
 /// Suffixes that users mistakenly append to the action of a scenario step, as in `kill_broker`. The target belongs in
@@ -191,6 +224,17 @@ pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
     let own = known.iter().copied().filter(|name| *name == verb);
     let meant = OTHER_NAMES.iter().find(|(other, _)| *other == verb).map_or(&[][..], |(_, meant)| meant);
     own.chain(meant.iter().filter_map(|meant| known.iter().copied().find(|name| name == meant))).collect()
+}
+
+/// Returns the names in `known` that a word of the unknown name `given` stands for, such as `group` for `is_stable`.
+pub fn by_its_words<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
+    let mut meant = Vec::new();
+    for name in snake_case(given).split('_').flat_map(|word| by_other_name(word, known)) {
+        if !meant.contains(&name) {
+            meant.push(name);
+        }
+    }
+    meant
 }
 
 /// The hint for a user who wrote a key such as `timestamp` in a `produce` or `workload` step. The key belongs in a
@@ -227,7 +271,7 @@ pub fn small_segments(name: &str, given: &str) -> Option<&'static str> {
 }
 
 /// Converts `beginTransaction` or `begin-transaction` to `begin_transaction`.
-fn snake_case(name: &str) -> String {
+pub(in crate::scenarios) fn snake_case(name: &str) -> String {
     let (mut snake, mut follows_lowercase) = (String::new(), false);
     for c in name.chars() {
         if follows_lowercase && c.is_uppercase() {

@@ -9,7 +9,7 @@
 
 use super::aliases::is_plain_name;
 use crate::scenarios::builtin;
-use crate::scenarios::problem::{Problem, either, near};
+use crate::scenarios::problem::{Problem, either, list, near};
 use std::fmt;
 use std::io::ErrorKind;
 use std::ops::Range;
@@ -64,6 +64,11 @@ impl Source {
         }
         let path = &builtin::locate(path);
         let name = path.display().to_string();
+        if kind == "scenario"
+            && let Some(problem) = chapter_instead_of_scenario(path)
+        {
+            return Err(problem);
+        }
         let metadata = match std::fs::metadata(path) {
             Ok(metadata) => metadata,
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(cannot_read(&name, &error)),
@@ -183,6 +188,26 @@ fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
         ErrorKind::NotFound => Problem::new(format!("{name}: there is no such file")),
         _ => Problem::new(format!("{name} cannot be read: {error}")),
     }
+}
+
+/// Returns the error for a path that names a chapter of built-in scenarios, or `None` for any other path.
+fn chapter_instead_of_scenario(path: &FilePath) -> Option<Problem> {
+    const MOST_LISTED: usize = 12;
+    let chapter = path.strip_prefix(builtin::SCENARIOS).ok()?.to_str().filter(|name| !name.is_empty())?;
+    let files = builtin::below(path);
+    let all = builtin::scenarios().map(|(name, _)| name);
+    let mut stories: Vec<&str> = all.filter(|name| files.contains(&builtin::path_of(name))).collect();
+    if stories.is_empty() || path.is_file() {
+        return None;
+    }
+    let count = stories.len();
+    stories.truncate(MOST_LISTED);
+    let problem = Problem::new(format!("`{chapter}` is a chapter, but this command takes one scenario"));
+    let problem = problem.help(format!("choose one of its stories: {}", list(&stories)));
+    Some(match count > MOST_LISTED {
+        true => problem.help(format!("`trial course {chapter}` lists all {count}")),
+        false => problem,
+    })
 }
 
 /// Returns the help line for a scenario that was not found. It suggests built-in scenarios with a similar name.
