@@ -149,3 +149,13 @@ fn a_search_runs_the_applications_of_the_file() {
     assert!(ran.says(0, &["worst client figures"]).out.contains("rebalance"), "{}", ran.out);
     folder.trial(&format!("{search} transactions/commit-and-abort")).says(0, &["NOT RUN"]);
 }
+
+#[test]
+fn the_leader_counts_leave_out_the_fifty_partitions_of_the_offsets_topic() {
+    let file = r#"{ "title": "t", "verdicts": { "3.9": "holds" },
+        "cluster": { "brokers": 3, "topics": { "orders": { "assignment": [[0, 1], [0, 2], [1, 2]] } },
+            "clients": { "consumer-1": { "group.id": "g" } } },
+        "steps": [{ "subscribe": { "by": "consumer-1", "to": "orders" } }, { "run_for": "1s" }] }"#;
+    let ran = Folder::with(&[("x.json", file)]).trial("run x.json");
+    ran.says(0, &["leader count without internal topics", "2 1 0 consumer-1"]);
+}
