@@ -1,10 +1,11 @@
-//! Runs the commands of the guides, and compares the output that the pages quote.
+//! Runs the commands of the README and the guides, and compares the output that the pages quote.
 //!
 //! A block with the language `console` has commands after `$ `, each followed by some lines of its output. `…` stands
 //! for any text, and runs of spaces count as one. A `json` block after "Save this as `NAME`" is written to that file.
 
 use crate::{pages, size};
 use regex::Regex;
+use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
 
@@ -48,31 +49,77 @@ fn sampled(command: &str, quoted: &str) -> String {
     trials.replace(command, "--trials 3").into_owned()
 }
 
-/// Follows a page in `directory`. `comparable` is applied to the quoted and to the real output.
-fn follow_in(page: &str, directory: &Path, comparable: fn(&str) -> String) {
+/// A command of a page.
+struct Example {
+    command: String,
+    /// The lines that the page quotes from the command's output.
+    quoted: String,
+}
+
+/// A code block of a page.
+struct Block {
+    /// The text between the previous block and this one.
+    introduction: String,
+    language: String,
+    code: String,
+}
+
+fn blocks(page: &str) -> Vec<Block> {
     let text = pages::read(page);
     let parts = Vec::from_iter(text.split("```"));
-    let mut commands = 0;
+    let mut blocks = Vec::new();
     for pair in parts.chunks_exact(2) {
-        let (prose, (language, block)) = (pair[0], pair[1].split_once('\n').expect("a block has lines"));
-        if let Some((_, rest)) = prose.split_once("Save this as `") {
+        let (language, code) = pair[1].split_once('\n').expect("a block has lines");
+        blocks.push(Block {
+            introduction: pair[0].to_owned(),
+            language: language.to_owned(),
+            code: code.to_owned(),
+        });
+    }
+    blocks
+}
+
+/// Writes the files that a page tells its reader to save.
+fn save_files(page: &str, directory: &Path) {
+    for block in blocks(page) {
+        if let Some((_, rest)) = block.introduction.split_once("Save this as `") {
             let (name, _) = rest.split_once('`').expect("the name ends");
-            std::fs::write(directory.join(name), block).expect("the file can be written");
-        }
-        assert!(
-            language == "console" || !block.contains("$ trial"),
-            "{page} has a command that is not run:\n{block}"
-        );
-        for example in format!("\n{}", block.replace("\\\n", "")).split("\n$ ").skip(1) {
-            let (command, quoted) = example.split_once('\n').unwrap_or((example, ""));
-            let output = output_of(&sampled(command, quoted), directory);
-            if let Some(part) = first_missing(&comparable(quoted), &comparable(&output)) {
-                panic!("{page} quotes `{part}`, but `{command}` prints:\n{output}");
-            }
-            commands += 1;
+            std::fs::write(directory.join(name), block.code).expect("the file can be written");
         }
     }
-    assert!(commands > 0, "{page} has no commands");
+}
+
+/// Returns the commands in the `console` blocks of a page.
+fn examples(page: &str) -> Vec<Example> {
+    let mut examples = Vec::new();
+    for Block { language, code, .. } in blocks(page) {
+        assert!(
+            language == "console" || !code.contains("$ trial"),
+            "{page} has a command that is not run:\n{code}"
+        );
+        for example in format!("\n{}", code.replace("\\\n", "")).split("\n$ ").skip(1) {
+            let (command, quoted) = example.split_once('\n').unwrap_or((example, ""));
+            examples.push(Example { command: command.to_owned(), quoted: quoted.to_owned() });
+        }
+    }
+    assert!(!examples.is_empty(), "{page} has no commands");
+    examples
+}
+
+#[track_caller]
+fn assert_quotes(page: &str, command: &str, quoted: &str, output: &str) {
+    if let Some(part) = first_missing(quoted, output) {
+        panic!("{page} quotes `{part}`, but `{command}` prints:\n{output}");
+    }
+}
+
+/// Follows a page in `directory`. `comparable` is applied to the quoted and to the real output.
+fn follow_in(page: &str, directory: &Path, comparable: fn(&str) -> String) {
+    save_files(page, directory);
+    for Example { command, quoted } in examples(page) {
+        let output = output_of(&sampled(&command, &quoted), directory);
+        assert_quotes(page, &command, &comparable(&quoted), &comparable(&output));
+    }
 }
 
 fn follow(page: &str) {
@@ -94,7 +141,10 @@ fn test_your_settings() {
 
 #[test]
 fn find_a_failure() {
-    follow("docs/guides/find-a-failure.md");
+    let directory = tempfile::tempdir().expect("a directory");
+    follow_in("docs/guides/find-a-failure.md", directory.path(), str::to_owned);
+    // The guide's last advice is to run the shrunk file in a test, without further seeds.
+    trial::scenario(directory.path().join("small.json")).check();
 }
 
 #[test]
@@ -105,6 +155,34 @@ fn teach_a_failover() {
 #[test]
 fn report() {
     follow("docs/guides/report.md");
+}
+
+/// Runs a Rust expression, and checks that the page has the same code.
+macro_rules! run_quoted {
+    ($page:expr, $code:expr) => {
+        let without_spaces = |text: &str| text.replace(char::is_whitespace, "");
+        let code = stringify!($code);
+        assert!(
+            without_spaces(&pages::read($page)).contains(&without_spaces(code)),
+            "{} lacks {code}",
+            $page
+        );
+        $code;
+    };
+}
+
+#[test]
+fn rust_tests() {
+    let page = "docs/guides/rust-tests.md";
+    follow(page);
+    run_quoted!(
+        page,
+        trial::explore("elections").property("acked-durable").fail_on_known_flaws().trials(50).check()
+    );
+    run_quoted!(
+        page,
+        trial::explore("everything").set("min.insync.replicas", "2").set("acks", "all").trials(20).check()
+    );
 }
 
 /// Removes the numbers, the remarks in parentheses and the indented events. A seed of a real program repeats only on
@@ -149,8 +227,98 @@ fn test_an_outbox() {
 
 #[test]
 fn the_guides_quote_the_system_files_that_are_run() {
-    let outbox = pages::read("docs/guides/test-an-outbox.md");
-    assert!(outbox.contains(&pages::read("sim/examples/systems/shop.yaml")));
+    let shop = pages::read("sim/examples/systems/shop.yaml");
+    assert!(pages::read("docs/guides/test-an-outbox.md").contains(&shop));
     let ledger = pages::read("sim/examples/systems/ledger.yaml");
     assert!(pages::read("docs/guides/test-with-postgresql.md").contains(&ledger));
+}
+
+const README: &str = "README.md";
+
+/// The commands of the README that are slow or need other programs, each with the guide whose test runs it.
+const RUN_BY_GUIDES: [(&str, &str); 3] = [
+    ("trial explore ", "docs/guides/find-a-failure.md"),
+    ("trial shrink ", "docs/guides/find-a-failure.md"),
+    ("trial test ", "docs/guides/test-your-service.md"),
+];
+
+/// Returns what `guide` quotes from the output of `command`.
+fn quoted_in(guide: &str, command: &str) -> String {
+    let example = examples(guide).into_iter().find(|example| example.command == command);
+    example.unwrap_or_else(|| panic!("{guide} does not run `{command}`")).quoted
+}
+
+/// Returns the table of the last recorded run of `trial confirm NAME --era RELEASE`, which needs real Kafka.
+fn recorded_confirmation(command: &str) -> String {
+    let ["trial", "confirm", name, "--era", release] = Vec::from_iter(command.split(' '))[..] else {
+        panic!("`{command}` has other arguments than the recorded runs");
+    };
+    let text = |value: &Value| value.as_str().expect("the field is a string").to_owned();
+    for line in pages::read("sim/vectors/confirmed/results.jsonl").lines().rev() {
+        let result: Value = serde_json::from_str(line).expect("a result is JSON");
+        if result["scenario"] != format!("scenarios/{name}.json")
+            || !text(&result["era"]).starts_with(release)
+        {
+            continue;
+        }
+        assert_eq!(result["confirmed"], true, "{line}");
+        let mut table = format!("Trial Kafka {}\n", text(&result["era"]));
+        for row in result["rows"].as_array().expect("a result has rows") {
+            table += &format!("{} {} {}\n", text(&row["subject"]), text(&row["trial"]), text(&row["kafka"]));
+        }
+        return table;
+    }
+    panic!("no run of `{command}` is recorded");
+}
+
+#[test]
+fn the_readme_quotes_what_its_commands_print() {
+    let directory = tempfile::tempdir().expect("a directory");
+    save_files(README, directory.path());
+    for Example { command, quoted } in examples(README) {
+        let guide = RUN_BY_GUIDES.iter().find(|(start, _)| command.starts_with(start));
+        let output = if let Some((_, guide)) = guide {
+            quoted_in(guide, &command)
+        } else if command.starts_with("trial confirm ") {
+            assert!(output_of(&format!("{command} --check"), directory.path()).contains(": can be played"));
+            recorded_confirmation(&command)
+        } else {
+            output_of(&command, directory.path())
+        };
+        assert_quotes(README, &command, &quoted, &output);
+    }
+}
+
+#[test]
+fn the_rust_test_of_the_readme_passes() {
+    let directory = tempfile::tempdir().expect("a directory");
+    save_files(README, directory.path());
+    // The README's path is relative to the reader's package, so `run_quoted!` cannot run it.
+    assert!(pages::read(README).contains(r#"trial::scenario("failover.json").seeds(0..20).check();"#));
+    trial::scenario(directory.path().join("failover.json")).seeds(0..20).check();
+}
+
+/// A test cannot afford to compile Trial again, so this one compares each command with the file that defines it.
+#[test]
+fn the_cargo_commands_of_the_readme_exist() {
+    let scripts = Vec::from_iter(blocks(README).into_iter().filter(|block| block.language == "sh"));
+    assert!(!scripts.is_empty(), "the README has no commands for Cargo");
+    for line in scripts.iter().flat_map(|script| script.code.lines()) {
+        let command = line.split_once('#').map_or(line, |(command, _comment)| command).trim();
+        if let Some(arguments) = command.strip_prefix("cargo trial ") {
+            assert!(pages::read(".cargo/config.toml").contains("\ntrial = \"run --profile quick --\"\n"));
+            assert!(pages::read("Cargo.toml").contains("\n[profile.quick]\n"));
+            let story = output_of(&format!("trial {arguments}"), pages::root());
+            assert!(story.contains("\nverdict: "), "`{command}` prints no story:\n{story}");
+        } else if command.starts_with("cargo test ") {
+            assert!(
+                pages::read(".ci/run").contains(&format!("{command} 2>&1")),
+                "CI does not run `{command}`"
+            );
+        } else if let Some(folder) = command.strip_prefix("cargo install --locked --path ") {
+            assert_eq!(pages::root().join(folder), Path::new(env!("CARGO_MANIFEST_DIR")));
+        } else {
+            panic!("nothing checks the README's command `{command}`");
+        }
+    }
 }
