@@ -187,18 +187,14 @@ fn unread(checks: &Checks) -> [Found<'_>; 2] {
         if absent.is_empty() {
             continue;
         }
-        let removed = removed_by_cleanup(&checks.history, send);
+        let by_loss = lost.has(send);
+        let removed = removed_by_cleanup(&checks.history, send, by_loss);
         for (from, to) in absent.into_iter().flat_map(|absent| removed.missing(absent.start, absent.end)) {
             let passed_to = (*read_to).clamp(from, to);
             for (found, part) in found.iter_mut().zip([from..passed_to, passed_to..to]) {
                 if !part.is_empty() {
                     let subject = Subject::Sent(send, offsets.start);
-                    found.occurrences.push(Occurrence {
-                        partition,
-                        offsets: part,
-                        subject,
-                        by_loss: lost.has(send),
-                    });
+                    found.occurrences.push(Occurrence { partition, offsets: part, subject, by_loss });
                 }
             }
         }
@@ -207,7 +203,8 @@ fn unread(checks: &Checks) -> [Found<'_>; 2] {
 }
 
 /// Returns the offsets in the batches of a `send()` call that retention or compaction has removed on any replica.
-fn removed_by_cleanup(history: &History, send: &Send) -> Spans {
+/// Compaction does not account for a batch that `is_lost`, because what has replaced its records may be lost too.
+fn removed_by_cleanup(history: &History, send: &Send, is_lost: bool) -> Spans {
     let mut removed = Spans::default();
     let Some(cleanup) = history.cleanups.get(send.partition) else { return removed };
     for batch in send.batch.iter().chain(send.rest()) {
@@ -215,7 +212,7 @@ fn removed_by_cleanup(history: &History, send: &Send) -> Spans {
             removed.add(batch.base_offset, batch.last_offset + 1);
         }
         let compacted = cleanup.compacted.range((batch.base_offset, 0)..=(batch.last_offset, u32::MAX));
-        for ((offset, _), _) in compacted.filter(|((_, crc), _)| *crc == batch.crc) {
+        for ((offset, _), _) in compacted.filter(|((_, crc), _)| *crc == batch.crc && !is_lost) {
             removed.add(*offset, *offset + 1);
         }
     }

@@ -233,6 +233,15 @@ impl Reads {
                 present.add(batch.offset_of(from), batch.offset_of(to));
             }
         }
+        // If the ledger knows the batches of only the first records, the others are taken to have had the same fate.
+        if let Some(last) = send.last_batch().filter(|last| last.last_offset + 1 < offsets.end)
+            && self
+                .numbering
+                .get(&last)
+                .is_some_and(|batch| records.contains(batch.number_at(last.last_offset)))
+        {
+            present.add(last.last_offset + 1, offsets.end);
+        }
         present.missing(offsets.start, offsets.end).into_iter().map(|(from, to)| from..to).collect()
     }
 }

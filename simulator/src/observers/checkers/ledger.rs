@@ -128,8 +128,8 @@ impl Send {
         self.order.sends as u64
     }
 
-    /// Returns the log entries of all sent records except the first record. There are such entries only in message
-    /// formats before v2, where each record is a separate log entry.
+    /// Returns the log entries of all sent records except the first record. There are such entries in message
+    /// formats before v2, where each record is a separate log entry, and if the producer has split a batch.
     pub fn rest(&self) -> &[BatchInfo] {
         self.rest.as_deref().map_or(&[], Vec::as_slice)
     }
@@ -329,12 +329,20 @@ impl Ledger {
                     let own = there.filter(|batch| !repeats && committed_log.has_led(seen.node, batch.epoch));
                     let own =
                         own.or_else(|| committed_log.cut_as_leader(seen.node, offset, self.get(*send)?.at));
-                    let known =
-                        own.or(there).or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
+                    // Before message format v2, no leader epoch tells whether the broker appended a truncated batch.
+                    let truncated = || {
+                        let sent_at = self.get(*send)?.at;
+                        let mut drops = committed_log.cut_at(seen.node, offset);
+                        let drop =
+                            drops.find(|drop| drop.at >= sent_at && drop.batch.epoch == LeaderEpoch::NONE);
+                        drop.map(|drop| drop.batch).filter(is_free)
+                    };
+                    let known = own.or(there.filter(is_free)).or_else(truncated).or(there);
+                    let known = known.or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
                     known.or_else(|| history.cleanups.get(*partition)?.expired_uncommitted_at(offset))
                 });
-                let rest = batch.map_or(Vec::new(), |batch| {
-                    self.entries_after(*send, (*partition, batch), *broker, history)
+                let rest = batch.zip(*base_offset).map_or(Vec::new(), |(batch, offset)| {
+                    self.entries_after(*send, (*partition, batch), offset, *broker, history)
                 });
                 for batch in batch.iter().chain(&rest) {
                     self.became(*partition, batch, *send);
@@ -466,28 +474,32 @@ impl Ledger {
         }
     }
 
-    /// Returns the log entries that follow `first` and hold the other records of the same `send()` call. This is needed
-    /// for message formats before v2, in which each record is a separate log entry.
+    /// Returns the batches that follow `first` and hold the other records of a `send()` call that was acknowledged with
+    /// `offset`. Before message format v2 each record is a separate log entry, and later a producer can split a batch.
     fn entries_after(
         &self,
         send: SendId,
         (partition, first): (TopicPartition, BatchInfo),
+        offset: Offset,
         broker: BrokerId,
         history: &History,
     ) -> Vec<BatchInfo> {
-        let Some(entry) = self.get(send).filter(|entry| entry.count > 1) else { return Vec::new() };
-        // Return early if the first log entry has a leader epoch (message format v2) or holds several records. That
-        // entry then holds all records of the `send()` call: only formats before v2 store each record as a separate
-        // entry.
-        if first.last_offset > first.base_offset || first.epoch != LeaderEpoch::NONE {
+        let Some(entry) = self.get(send) else { return Vec::new() };
+        let end = offset + entry.count as i64;
+        if first.last_offset + 1 >= end {
             return Vec::new();
         }
         let log =
             history.get(partition).and_then(|committed_log| Some(&committed_log.replica_of(broker)?.batches));
         let Some(log) = log else { return Vec::new() };
         let after = log.partition_point(|batch| batch.base_offset <= first.base_offset);
-        let same = |batch: &&BatchInfo| batch.max_timestamp == first.max_timestamp;
-        log.iter_from(after).take(entry.count - 1).take_while(same).copied().collect()
+        let is_own = |batch: &&BatchInfo| {
+            batch.base_offset < end
+                && batch.max_timestamp == first.max_timestamp
+                && !batch.is_control
+                && self.send_of(partition, batch).is_none_or(|other| other.producer == entry.producer)
+        };
+        log.iter_from(after).take_while(is_own).copied().collect()
     }
 
     /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.

@@ -158,7 +158,7 @@ impl Checks {
     }
 
     /// Returns the partition's current readers and their positions. A reader is current if it subscribes to the topic
-    /// or has a position in the partition. A group's position is the highest position of any member.
+    /// or is assigned the partition. A group's position is the highest position of any member.
     fn current_readers(partition: TopicPartition, nodes: &Nodes) -> BTreeMap<Reader, Option<Offset>> {
         let mut readers = BTreeMap::new();
         for (index, slot) in nodes.slots.iter().enumerate() {
@@ -166,7 +166,7 @@ impl Checks {
             let position = consumer.position(partition);
             let subscribes =
                 consumer.member().is_some_and(|member| member.membership.topics().contains(&partition.topic));
-            if subscribes || position.is_some() {
+            if subscribes || consumer.assigned().iter().any(|assigned| assigned.partition == partition) {
                 let highest = readers.entry(Reader::on(NodeId(index as u16), nodes)).or_default();
                 *highest = position.max(*highest);
             }

@@ -120,6 +120,25 @@ pub fn run_prepared(
     })
 }
 
+/// Runs a randomly generated scenario as [`realise`] does, after `prepare` was called on the new simulated cluster.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
+pub fn realise_prepared(
+    ready: &ValidScenario,
+    seed: u64,
+    record: bool,
+    budget: Budget,
+    prepare: &dyn Fn(&mut World),
+) -> Result<RunResult, Box<Aborted>> {
+    run_strict(ready, &ready.eras[0], seed, record, |runner| {
+        runner.budget = budget;
+        runner.tracker = None;
+        runner.skipped = Some(Default::default());
+        prepare(&mut runner.world);
+    })
+}
+
 /// Runs a scenario with a callback that observes every event. If the callback stops the run, the end-of-run checks are
 /// skipped.
 ///

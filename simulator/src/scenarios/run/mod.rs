@@ -58,12 +58,12 @@ pub(in crate::scenarios) use act::At;
 pub use boot::started_cluster;
 pub use budget::Budget;
 pub(in crate::scenarios) use elsewhere::{ONLY_A_WARNING, is_violated_as_written};
-#[cfg(feature = "cli")]
-pub use entry::run_charted;
 pub use entry::{
     realise, run, run_kept, run_measured, run_prepared, run_probed, run_regardless, run_regardless_within,
     run_watched, run_within,
 };
+#[cfg(feature = "cli")]
+pub use entry::{realise_prepared, run_charted};
 pub(crate) use fork::go_until_recovered;
 pub use fork::{Fork, Going, Gone, Keep, go};
 pub(crate) use recovery::Passes;

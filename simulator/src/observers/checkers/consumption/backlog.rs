@@ -14,6 +14,7 @@ use crate::observers::checkers::Checks;
 use crate::observers::checkers::audit::{AcknowledgedSend, Audit, RecordFate};
 use crate::observers::checkers::consumed::{Reader, Reads};
 use crate::observers::checkers::ledger::Send;
+use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::transactions::End;
 use crate::observers::checkers::numbering::Number;
 use crate::observers::checkers::spans::Spans;
@@ -45,8 +46,8 @@ pub struct ReaderFigures {
     pub skipped: u64,
     pub(crate) skips: Skips,
     pub processed_twice: u64,
-    /// How many of the records were processed twice without a seek back, and outside transactions that discard the
-    /// first results.
+    /// How many of the records were processed twice by an application that was not prepared for that by its own
+    /// seek, a table of keys, or transactions.
     pub(crate) processed_twice_unasked: u64,
     /// The highest distance, in offsets, from the next record to process to the high watermark of a partition.
     pub highest_lag: Option<(u64, TopicPartition)>,
@@ -247,7 +248,7 @@ impl Checks {
                 let end = log.replicas.iter().map(|replica| replica.end).max();
                 let has_passed_all = end <= Some(progress.done.next_missing(Offset::ZERO));
                 // After a loss, an offset that the reader has passed can have another record.
-                if !has_passed_all || !log.lost.is_empty() || log.unclean.is_some() {
+                if !has_passed_all || has_lost_records(log) {
                     behind.entry(*partition).or_default().push(index);
                 }
             }
@@ -279,13 +280,14 @@ impl Checks {
             let remaining = (send.count as u64).saturating_sub(compacted);
             let reads = self.consumed.of(send.partition).unwrap_or(&nothing_read);
             let parts = self.not_compacted(send, offsets);
+            let follows_loss = self.history.get(send.partition).is_some_and(has_lost_records);
             let is_open = *fate == RecordFate::Open || *fate == RecordFate::Waiting && !is_committed;
             for index in indexes {
                 let reader = &mut readers[*index];
                 if !is_open || reader.consumers.iter().any(|(_, it)| !it.reads_committed()) {
                     for offsets in parts.iter().map(|&(from, to)| from..to) {
                         reader.add(
-                            &Acknowledged { send, offsets, log_start, remaining, at },
+                            &Acknowledged { send, offsets, log_start, remaining, at, follows_loss },
                             reads,
                             nodes.now,
                         );
@@ -352,6 +354,10 @@ impl Checks {
     }
 }
 
+fn has_lost_records(log: &CommittedLog) -> bool {
+    !log.lost.is_empty() || log.unclean.is_some()
+}
+
 /// Records of one acknowledged `send()` call.
 struct Acknowledged<'a> {
     send: &'a Send,
@@ -361,6 +367,8 @@ struct Acknowledged<'a> {
     /// The number of records that compaction has not removed. With `acks=0`, their offsets are not known.
     remaining: u64,
     at: Time,
+    /// Whether the partition has lost committed records.
+    follows_loss: bool,
 }
 
 impl ReaderAtEnd<'_> {
@@ -412,6 +420,7 @@ impl ReaderAtEnd<'_> {
                         offset,
                         sent_at: send.at,
                         is_deleted: offset < log_start,
+                        follows_loss: records.follows_loss,
                         was_returned: !never_returned.iter().any(|offsets| offsets.contains(&offset)),
                     })
                 };

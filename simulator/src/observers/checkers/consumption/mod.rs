@@ -64,8 +64,8 @@ struct Polled {
     offsets: Range<Offset>,
     first_number: Number,
     is_of_deleted_topic: bool,
-    /// Whether the application has itself moved its position back to these records.
-    is_sought: bool,
+    /// Whether the application is prepared to receive these records again: it has sought back, or detects repetitions.
+    may_repeat: bool,
     acknowledged_at: Time,
     polled_at: Time,
 }
@@ -107,7 +107,7 @@ struct Measurements {
 struct Processed {
     once: Spans<Number>,
     twice: Spans<Number>,
-    /// The part of `twice` that the application has not asked for with a seek.
+    /// The part of `twice` that the application was not prepared for.
     twice_unasked: Spans<Number>,
 }
 
@@ -128,6 +128,8 @@ struct Progress {
     jumps: Vec<Jump>,
     /// The highest position after a `poll`.
     polled_to: Offset,
+    /// The highest position in a deleted topic with the same name.
+    in_deleted_topic: Offset,
     /// Whether the application has called `seek` since the last `poll` or offset reset.
     has_sought: bool,
     /// The value of `polled_to` at the application's last `seek`.
@@ -173,7 +175,8 @@ impl Consumption {
     pub fn topic_is_deleted(&mut self, partition: TopicPartition, now: Time) {
         let State { readers, polled, .. } = Arc::make_mut(&mut self.0);
         for progress in readers.values_mut().filter_map(|reader| reader.partitions.get_mut(&partition)) {
-            *progress = Progress::new(Offset::ZERO, now);
+            let in_deleted_topic = progress.polled_to.max(progress.in_deleted_topic);
+            *progress = Progress { in_deleted_topic, ..Progress::new(Offset::ZERO, now) };
         }
         for records in polled.values_mut().flatten().filter(|records| records.partition == partition) {
             records.is_of_deleted_topic = true;
@@ -212,10 +215,9 @@ impl Consumption {
                         partition: *partition,
                         first_number,
                         is_of_deleted_topic: log.is_none(),
-                        is_sought: offsets.start < sought_from,
-                        acknowledged_at: log
-                            .and_then(|log| acknowledged_at(&batch, log, ledger))
-                            .unwrap_or(now),
+                        may_repeat: offsets.start < sought_from
+                            || member.is_some_and(|it| it.application.processing.once_per_key),
+                        acknowledged_at: acknowledged_at(*partition, &batch, log, ledger).unwrap_or(now),
                         polled_at: now,
                         offsets,
                     });
@@ -237,7 +239,11 @@ impl Consumption {
             Delivery::PositionReset { partition, from, to } if !is_of_deleted_topic => {
                 self.reader(node, nodes).on_reset(node, *partition, *from, *to, nodes);
             }
-            Delivery::OffsetOutOfRange { partition, .. } | Delivery::LogTruncated { partition, .. } => {
+            Delivery::OffsetOutOfRange { partition, position }
+            | Delivery::LogTruncated { partition, position, .. } => {
+                if *position != Offset::NONE && !is_of_deleted_topic {
+                    self.reader(node, nodes).progress(*partition, *position, now);
+                }
                 let exception =
                     exception_of_poll(delivery, &nodes.slot(node).era).expect("`poll` has thrown");
                 Arc::make_mut(&mut self.0).exceptions.insert((node, *partition), exception.to_owned());
@@ -248,10 +254,12 @@ impl Consumption {
                 reader.last_failed_commit = Some((now, error.name(&nodes.slot(node).era).to_owned()));
             }
             Delivery::Rebalanced(RebalanceEvent::Assigned(_)) => {
-                let last = nodes.member(node).and_then(|member| member.membership.last_rebalance());
-                if let Some((generation, join_requests)) = last {
-                    self.reader(node, nodes).rebalances.on_member_done(generation, join_requests, now);
-                }
+                let Some(Member { membership, .. }) = nodes.member(node) else { return };
+                // With the consumer protocol, the listener can run before the member's first rebalance has ended.
+                let (_, generation) = membership.generation();
+                let current = (generation, membership.join_requests().unwrap_or((now, now)));
+                let (generation, join_requests) = membership.last_rebalance().unwrap_or(current);
+                self.reader(node, nodes).rebalances.on_member_done(generation, join_requests, now);
             }
             _ => {}
         }
@@ -272,11 +280,22 @@ fn measurements<'a>(
 }
 
 /// Returns when the producer of a batch received its acknowledgement. If it has received none, returns when the batch
-/// was committed.
-fn acknowledged_at(batch: &BatchInfo, log: &CommittedLog, ledger: &Ledger) -> Option<Time> {
-    match ledger.send_of(log.partition, batch).map(|send| &send.outcome) {
+/// was committed. `log` is `None` if the batch belongs to a deleted topic.
+fn acknowledged_at(
+    partition: TopicPartition,
+    batch: &BatchInfo,
+    log: Option<&CommittedLog>,
+    ledger: &Ledger,
+) -> Option<Time> {
+    let send = match log {
+        Some(_) => ledger.send_of(partition, batch),
+        None => {
+            ledger.sends().find(|send| send.is_deleted && send.partition == partition && send.became(batch))
+        }
+    };
+    match send.map(|send| &send.outcome) {
         Some(Outcome::Acked(at, _)) => Some(*at),
-        _ => Some(log.committed_with(batch.base_offset)?.at),
+        _ => Some(log?.committed_with(batch.base_offset)?.at),
     }
 }
 
@@ -378,7 +397,7 @@ impl Measurements {
         let mut new = (end - start) as u64;
         for &(from, to) in &repeated {
             processed.twice.add(from, to);
-            if !records.is_sought {
+            if !records.may_repeat {
                 processed.twice_unasked.add(from, to);
             }
             new -= (to - from) as u64;
@@ -426,6 +445,7 @@ impl Progress {
             reused: Spans::default(),
             jumps: Vec::new(),
             polled_to: start,
+            in_deleted_topic: Offset::ZERO,
             has_sought: false,
             sought_from: Offset::ZERO,
             losses_seen: 0,

@@ -20,9 +20,11 @@ pub enum SkipCause {
     Dropped,
     /// The record got the offset of a lost record that the reader had passed.
     ReusedOffset,
+    /// The record is in a recreated topic, below the position that the reader had in the deleted one.
+    RecreatedTopic,
     /// The application moved its position with a seek.
     Seek,
-    /// The position is past the record for another reason, such as an offset that was committed for a deleted topic.
+    /// The position is past the record for another reason, such as an offset that an operator has committed.
     Passed,
 }
 
@@ -40,6 +42,8 @@ pub(super) struct Skipped {
     pub sent_at: Time,
     pub is_deleted: bool,
     pub was_returned: bool,
+    /// Whether the partition has lost committed records.
+    pub follows_loss: bool,
 }
 
 impl Progress {
@@ -54,8 +58,10 @@ impl Progress {
             SkipCause::Dropped
         } else if self.has_sought && offset >= self.polled_to {
             SkipCause::Seek
-        } else if self.reused.contains(offset) {
+        } else if self.reused.contains(offset) || record.follows_loss && self.done.contains(offset) {
             SkipCause::ReusedOffset
+        } else if offset < self.in_deleted_topic {
+            SkipCause::RecreatedTopic
         } else if record.is_deleted {
             SkipCause::Deleted
         } else {

@@ -96,6 +96,7 @@ fn reason(cause: SkipCause, reader: &ReaderFigures) -> Option<&'static str> {
         }
         SkipCause::Dropped => "returned by `poll` but not processed, and the position has moved on",
         SkipCause::ReusedOffset => "after a data loss, new records got offsets that it had already passed",
+        SkipCause::RecreatedTopic => "the topic was recreated, and it kept its position from the deleted one",
         SkipCause::Passed => "its position has moved on, although `poll` never returned them",
     })
 }
