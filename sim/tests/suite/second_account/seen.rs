@@ -279,6 +279,38 @@ impl<'a> Seen<'a> {
                 send.is_removed_by_cleanup = audited.removed.is_some();
             }
         }
+        self.forget_offsets_after_splits(calls.into_values().collect());
+    }
+
+    /// A call with several records is told only its first offset. If the producer has split the call, a record of
+    /// another call can lie between its records, and the offsets from there on are unknown.
+    fn forget_offsets_after_splits(&mut self, calls: Vec<Range<RecordId>>) {
+        let place_in_log = |record: &Record| {
+            let is_replaceable = |send: &Send| {
+                matches!(
+                    send.fate,
+                    RecordFate::Lost { .. } | RecordFate::Duplicate(_) | RecordFate::TopicDeleted
+                )
+            };
+            record.acknowledged_at().filter(|_| !record.send.as_ref().is_some_and(is_replaceable))
+        };
+        let firsts: BTreeMap<Place, RecordId> = calls
+            .iter()
+            .filter_map(|call| Some((place_in_log(self.records.get(call.start)?)?, call.start)))
+            .collect();
+        for call in calls {
+            let is_taken = |id: &RecordId| {
+                place_in_log(&self.records[*id])
+                    .and_then(|place| firsts.get(&place))
+                    .is_some_and(|first| first != id)
+            };
+            let Some(split) = call.clone().skip(1).find(is_taken) else { continue };
+            for send in self.sends_mut(split..call.end) {
+                if let SendResult::Acknowledged { offset, .. } = &mut send.result {
+                    *offset = None;
+                }
+            }
+        }
     }
 
     fn list_polls(&mut self) {

@@ -5,8 +5,8 @@
 //! output and metrics also use it. In that case it holds only what the applications know.
 //!
 //! When a call is acknowledged, its batch is looked up by offset in the responding broker's log. Message formats before
-//! v2 store each record as a separate log entry. The call's other records are then the following entries with the same
-//! timestamp. With `acks=0` the producer receives no offset, so `unanswered.rs` finds the batch by its CRC.
+//! v2 store each record as a separate log entry. The call's other records are then the following entries.
+//! With `acks=0` the producer receives no offset, so `unanswered.rs` finds the batch by its CRC.
 
 mod external;
 mod names;
@@ -304,7 +304,15 @@ impl Ledger {
             Delivery::Acked { send, partition, base_offset, broker } => {
                 let batch = base_offset.and_then(|offset| {
                     let committed_log = history.get(*partition)?;
-                    let seen = committed_log.replica_of(*broker)?;
+                    let Some(seen) = committed_log.replica_of(*broker) else {
+                        // The broker has deleted its replica while the response was delayed.
+                        let sent_at = self.get(*send)?.at;
+                        let drops = committed_log.drops.iter().rev().take_while(|drop| drop.at >= sent_at);
+                        let deleted = drops.filter(|drop| committed_log.replica(drop.node).is_none());
+                        let mut batches = deleted.map(|drop| drop.batch);
+                        return batches
+                            .find(|batch| (batch.base_offset..=batch.last_offset).contains(&offset));
+                    };
                     // Retention may have deleted the batch while the response was delayed.
                     let deleted = || committed_log.committed_with(offset).filter(|_| offset < seen.start);
                     let there = holding(&seen.batches, offset).copied().or_else(|| Some(deleted()?.batch));
@@ -493,9 +501,11 @@ impl Ledger {
             history.get(partition).and_then(|committed_log| Some(&committed_log.replica_of(broker)?.batches));
         let Some(log) = log else { return Vec::new() };
         let after = log.partition_point(|batch| batch.base_offset <= first.base_offset);
+        // If the log has truncated `first`, only the timestamp can show that an entry belongs to the same call.
+        let has_first = holding(log, first.base_offset) == Some(&first);
         let is_own = |batch: &&BatchInfo| {
             batch.base_offset < end
-                && batch.max_timestamp == first.max_timestamp
+                && (has_first || batch.max_timestamp == first.max_timestamp)
                 && !batch.is_control
                 && self.send_of(partition, batch).is_none_or(|other| other.producer == entry.producer)
         };
@@ -648,6 +658,19 @@ impl Ledger {
     /// Returns the `send()` call that produced a batch in the log, if that is known.
     pub fn send_of(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<&Send> {
         self.sent_as(partition, (batch.base_offset, batch.crc))
+    }
+
+    /// Returns the `send()` call that produced a batch, also if it was acknowledged with the offset of another copy that
+    /// a retry has written. Only nearby batches are searched, because most batches without a call have no copy.
+    pub(super) fn send_of_any_copy(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<&Send> {
+        const NEARBY: usize = 256;
+        self.send_of(partition, batch).or_else(|| {
+            let known = self.by_batch.get(partition)?;
+            let place = known.partition_point(|(offset, ..)| *offset < batch.base_offset);
+            let mut nearby = known.iter_from(place.saturating_sub(NEARBY)).take(2 * NEARBY);
+            let (.., send) = nearby.find(|(_, crc, _)| *crc == batch.crc)?;
+            self.get(*send)
+        })
     }
 
     /// Returns the `send()` call that produced the batch with this base offset and CRC, like [`Ledger::send_of`].

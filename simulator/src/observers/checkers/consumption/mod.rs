@@ -288,7 +288,7 @@ fn acknowledged_at(
     ledger: &Ledger,
 ) -> Option<Time> {
     let send = match log {
-        Some(_) => ledger.send_of(partition, batch),
+        Some(_) => ledger.send_of_any_copy(partition, batch),
         None => {
             ledger.sends().find(|send| send.is_deleted && send.partition == partition && send.became(batch))
         }
