@@ -153,6 +153,19 @@ fn the_account_agrees_with_the_scenarios() {
     agree(size::sample(files, 60).flat_map(in_all_releases));
 }
 
+/// The sample may miss the few scenarios in which a bug of Kafka makes a log contradict what its producer was told.
+#[test]
+fn the_account_agrees_where_a_log_contradicts_a_result() {
+    let names = [
+        "record-key-replaces-abort-marker.json",
+        "replicas-differ-committed-record-aborts.json",
+        "late-produce-in-next-transaction.json",
+        "latest-twice.json",
+    ];
+    let files = json_files::scenarios().into_iter();
+    agree(files.filter(|file| names.iter().any(|name| file.ends_with(name))).flat_map(in_all_releases));
+}
+
 /// `TRIAL_PLANS=0..100` selects other plans.
 #[test]
 fn the_account_agrees_with_random_plans() {

@@ -4,6 +4,7 @@
 use super::seen::{Place, Seen, SendResult};
 use kafka::command::Delivery;
 use serde_json::Value;
+use simulator::observers::checkers::audit::RecordFate;
 use simulator::simulation::application_log::What;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,10 +109,28 @@ pub fn compare(seen: &Seen<'_>, page: &Value) -> Vec<String> {
         }
     }
     let mut acknowledgements = BTreeMap::new();
+    let shown = shown(page);
+    let mut events_of = BTreeMap::<_, Vec<i64>>::new();
+    for (event, node, partition, offset) in shown.acknowledgements.keys() {
+        events_of.entry((*node, partition.clone(), *offset)).or_default().push(*event);
+    }
     for (_, record, send) in seen.sends() {
-        if let SendResult::Acknowledged { partition, offset: Some(offset), event } = send.result {
-            acknowledgements.insert(occurrence(event, send.producer.0, (partition, offset)), record.name());
+        let SendResult::Acknowledged { partition, offset: Some(offset), event } = send.result else {
+            continue;
+        };
+        // The page has no batch for a record that a broker has acknowledged as the duplicate of another.
+        if matches!(&send.fate, RecordFate::Lost { how, .. } if how.starts_with("a different record")) {
+            continue;
         }
+        let mut acknowledged = occurrence(event, send.producer.0, (partition, offset));
+        // A call with records in two batches has one result, but the page has one event for each batch.
+        if let Some([only]) =
+            events_of.get(&(acknowledged.1, acknowledged.2.clone(), offset)).map(Vec::as_slice)
+            && send.is_one_of_several
+        {
+            acknowledged.0 = *only;
+        }
+        acknowledgements.insert(acknowledged, record.name());
     }
     let mut processed = BTreeSet::new();
     let mut failed_commits = Vec::new();
@@ -128,7 +147,6 @@ pub fn compare(seen: &Seen<'_>, page: &Value) -> Vec<String> {
         }
     }
     failed_commits.sort_unstable();
-    let shown = shown(page);
     let may_be_compacted = seen.sends().any(|(_, _, send)| send.is_removed_by_cleanup);
     // A send that has thrown can share its batch with acknowledged ones.
     let has_failures = seen.sends().any(|(_, _, send)| matches!(send.result, SendResult::Failed(_)));

@@ -33,6 +33,8 @@ pub struct Record {
 pub struct Send {
     pub producer: NodeId,
     pub at: u64,
+    /// Whether the application has sent further records with the same call.
+    pub is_one_of_several: bool,
     pub result: SendResult,
     /// When the result arrived, or else when the producer's process or the run ended.
     pub waited_until: u64,
@@ -176,6 +178,7 @@ impl<'a> Seen<'a> {
             let send = Send {
                 producer: entry.node,
                 at: entry.at.0,
+                is_one_of_several: records.len() > 1,
                 result: SendResult::None,
                 waited_until: self.result.ended.0,
                 transaction,

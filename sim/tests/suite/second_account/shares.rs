@@ -36,7 +36,8 @@ pub fn compare(seen: &Seen<'_>, accounts: &Value) -> Vec<String> {
             let Some(entry) = entries.iter().find(is_own) else { continue };
             let fits = match entry["fate"].as_str().expect("a record has a fate") {
                 "accepted" => *times > 0,
-                "skipped" | "before_start" => *times == 0,
+                // A skipped record can have been received, and not acknowledged.
+                "before_start" => *times == 0,
                 _ => true,
             };
             if !fits || entry["deliveries"].as_u64() < Some(*times) {

@@ -7,6 +7,7 @@
 use super::client_side::Kind;
 use super::consumed::Reads;
 use super::ledger::{Outcome, Send};
+use super::memory::cleanup::RemovalCause;
 use super::memory::committed_log::find;
 use super::memory::history::History;
 use super::memory::transactions::End;
@@ -128,17 +129,9 @@ fn jumps(checks: &Checks, kind: Kind) -> Found<'_> {
 pub(super) fn duplicates(checks: &Checks) -> Found<'_> {
     let mut occurrences = Vec::new();
     for (partition, reads) in checks.consumed.all() {
-        for (number, offset, name) in reads.numbering.duplicates() {
-            // Compaction can have removed a record between two that were returned.
-            if reads.once.contains(number) {
-                let subject = Subject::Received(name);
-                occurrences.push(Occurrence {
-                    partition,
-                    offsets: offset..offset + 1,
-                    subject,
-                    by_loss: false,
-                });
-            }
+        for (offset, name) in reads.numbering.duplicates() {
+            let subject = Subject::Received(name);
+            occurrences.push(Occurrence { partition, offsets: offset..offset + 1, subject, by_loss: false });
         }
     }
     Found { kind: Kind::Duplicate, occurrences, checks }
@@ -175,7 +168,7 @@ fn unread(checks: &Checks) -> [Found<'_>; 2] {
     let mut found =
         [Kind::LostWrite, Kind::Unseen].map(|kind| Found { kind, occurrences: Vec::new(), checks });
     let mut lost = LostBatches { history: &checks.history, dropped: BTreeMap::new() };
-    for (send, offsets) in acknowledged(checks).filter(|(send, _)| !send.is_deleted && send.batch.is_some()) {
+    for (send, offsets) in acknowledged(checks).filter(|(send, _)| !send.is_deleted) {
         let partition = send.partition;
         let Some(read_to) = checks.client_side.read_to.get(&partition) else { continue };
         let Some(reads) = checks.consumed.of(partition) else { continue };
@@ -212,7 +205,11 @@ fn removed_by_cleanup(history: &History, send: &Send, is_lost: bool) -> Spans {
             removed.add(batch.base_offset, batch.last_offset + 1);
         }
         let compacted = cleanup.compacted.range((batch.base_offset, 0)..=(batch.last_offset, u32::MAX));
-        for ((offset, _), _) in compacted.filter(|((_, crc), _)| *crc == batch.crc && !is_lost) {
+        // The callers ask only about committed records, which compaction must not remove as aborted ones.
+        let own = compacted.filter(|((_, crc), removal)| {
+            *crc == batch.crc && !matches!(removal.cause, RemovalCause::AbortedBy(_))
+        });
+        for ((offset, _), _) in own.filter(|_| !is_lost) {
             removed.add(*offset, *offset + 1);
         }
     }
@@ -230,10 +227,10 @@ struct Sighting<'a> {
 
 impl Sighting<'_> {
     /// Returns whether both sightings have a record at `offset`, the records differ, and a consumer has received one.
-    fn conflicts_with(&self, other: &Sighting<'_>, offset: Offset, reads: &Reads) -> bool {
+    fn conflicts_with(&self, other: &Sighting<'_>, offset: Offset) -> bool {
         let number = |sighting: &Sighting<'_>| sighting.batch.map(|batch| batch.number_at(offset));
         let has_record = |sighting: &Sighting<'_>| {
-            !sighting.is_read || number(sighting).is_some_and(|number| reads.once.contains(number))
+            !sighting.is_read || sighting.batch.is_some_and(|batch| batch.has_returned(offset))
         };
         (self.is_read || other.is_read)
             && number(self) != number(other)
@@ -246,6 +243,11 @@ fn inconsistent_offsets(checks: &Checks) -> Found<'_> {
     let mut sightings = BTreeMap::<TopicPartition, Vec<Sighting<'_>>>::new();
     for (send, offsets) in acknowledged(checks).filter(|(send, _)| !send.is_deleted) {
         let Some(Reads { numbering, .. }) = checks.consumed.of(send.partition) else { continue };
+        if send.batch.is_none() {
+            let incarnation = numbering.incarnation;
+            let sighting = Sighting { incarnation, offsets: offsets.clone(), batch: None, is_read: false };
+            sightings.entry(send.partition).or_default().push(sighting);
+        }
         for batch in send.batch.iter().chain(send.rest()) {
             sightings.entry(send.partition).or_default().push(Sighting {
                 incarnation: numbering.incarnation,
@@ -275,7 +277,7 @@ fn inconsistent_offsets(checks: &Checks) -> Found<'_> {
             };
             for other in all[index + 1..].iter().take_while(overlaps).filter(is_other_batch) {
                 for offset in (other.offsets.start.0..other.offsets.end.min(one.offsets.end).0).map(Offset) {
-                    if one.conflicts_with(other, offset, reads) {
+                    if one.conflicts_with(other, offset) {
                         inconsistent.add(offset, offset + 1);
                     }
                 }

@@ -50,6 +50,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use unmatched::Unmatched;
 
+/// How a record is lost that a broker has acknowledged as the duplicate of another record.
+const MISTAKEN_FOR_ANOTHER: &str = "a different record is at this record's offset";
+
 /// The final state of every record that was sent in a run.
 #[derive(Clone, Default, Debug)]
 pub struct Audit {
@@ -199,6 +202,16 @@ impl Audit {
         Audit { records, lost, written, ..Audit::default() }
     }
 
+    /// Returns the `send()` calls that were acknowledged with the offset of another record, and never appended.
+    pub(crate) fn mistaken_for_others(&self) -> Vec<SendId> {
+        let is_mistaken =
+            |fate: &RecordFate| matches!(fate, RecordFate::Lost { how, .. } if how == MISTAKEN_FOR_ANOTHER);
+        if !self.lost.iter().any(|record| is_mistaken(&record.fate)) {
+            return Vec::new();
+        }
+        self.records.acknowledged().filter(|it| is_mistaken(it.fate)).map(|it| it.send.id).collect()
+    }
+
     /// Returns a label for the transactional batch that contains `offset`, if there is such a batch. The label is the
     /// first record value in the batch that is short text.
     pub(crate) fn in_transaction_at(&self, partition: TopicPartition, offset: Offset) -> Option<String> {
@@ -284,10 +297,7 @@ impl Disks<'_> {
             // The acknowledged record is lost, because the log has a different record at its offset. The broker never
             // appended the record's batch: it mistook that batch for a duplicate of another, delayed batch.
             Some((_, names)) if send.is_named() && !is_cleaned && !names.contains(&send.record) => {
-                RecordFate::Lost {
-                    declared: None,
-                    how: "a different record is at this record's offset".to_owned(),
-                }
+                RecordFate::Lost { declared: None, how: MISTAKEN_FOR_ANOTHER.to_owned() }
             }
             Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => {
                 RecordFate::Torn(*marker)

@@ -10,6 +10,7 @@
 use super::ledger::{Ledger, Send};
 use super::memory::shared_index::SharedIndex;
 use super::memory::shared_list::SharedList;
+use super::spans::Spans;
 use crate::base::record_name::RecordName;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -39,9 +40,15 @@ pub(super) struct StoredBatch {
     pub first_number: Number,
     /// The offsets from the lowest to the highest that `poll` has returned.
     pub returned: Range<Offset>,
+    /// The offsets within `returned` that no `poll` has returned, for example because compaction had removed them.
+    gaps: Spans,
 }
 
 impl StoredBatch {
+    pub fn has_returned(&self, offset: Offset) -> bool {
+        self.returned.contains(&offset) && !self.gaps.contains(offset)
+    }
+
     pub fn number_at(&self, offset: Offset) -> Number {
         self.first_number + (offset - self.offsets.start)
     }
@@ -127,6 +134,12 @@ impl Numbering {
         known.returned = if known.returned.is_empty() {
             offsets.clone()
         } else {
+            for (from, to) in [(known.returned.end, offsets.start), (offsets.end, known.returned.start)] {
+                if from < to {
+                    known.gaps.add(from, to);
+                }
+            }
+            known.gaps.remove(offsets.start, offsets.end);
             known.returned.start.min(offsets.start)..known.returned.end.max(offsets.end)
         };
         known.number_at(offsets.start)
@@ -183,6 +196,7 @@ impl Numbering {
             fingerprint,
             first_number,
             returned,
+            gaps: Spans::default(),
         });
         position
     }
@@ -229,20 +243,19 @@ impl Numbering {
         }
     }
 
-    /// Returns each record that `poll` has returned at two offsets: its number, its second offset, and its name if it
-    /// has one.
-    pub fn duplicates(&self) -> Vec<(Number, Offset, Option<&RecordName>)> {
+    /// Returns each record that `poll` has returned at two offsets: its second offset, and its name if it has one.
+    pub fn duplicates(&self) -> Vec<(Offset, Option<&RecordName>)> {
         let mut duplicates = Vec::new();
         for positions in self.copies.values() {
             let first = self.at(positions[0]);
             for number in first.first_number..first.number_at(first.offsets.end) {
                 let mut offsets = positions.iter().filter_map(|position| {
                     let copy = self.at(*position);
-                    Some(copy.offset_of(number)).filter(|offset| copy.returned.contains(offset))
+                    Some(copy.offset_of(number)).filter(|offset| copy.has_returned(*offset))
                 });
                 let Some(one) = offsets.next() else { continue };
                 if let Some(other) = offsets.find(|other| *other != one) {
-                    duplicates.push((number, one.max(other), self.names.get(&number)));
+                    duplicates.push((one.max(other), self.names.get(&number)));
                 }
             }
         }
@@ -259,14 +272,17 @@ fn is_copy(received: &Received<'_>, earlier: &StoredBatch, ledger: &Ledger) -> b
     let partition = received.partition;
     let acknowledged = usize::from(send_of(earlier, partition, ledger).is_some())
         + usize::from(ledger.send_of(partition, &received.original).is_some());
-    let Some(Ok(first)) = received.batch.records().next() else { return false };
-    let name = RecordName::of(first.value.as_deref());
-    let is_sent_once = match &name {
-        RecordName::Own(_) => ledger.times_sent(partition.topic, &name) <= 1,
+    let records = received.batch.records().map_while(Result::ok);
+    let names: Vec<RecordName> = records.map(|record| RecordName::of(record.value.as_deref())).collect();
+    let Some(name) = names.first() else { return false };
+    let is_sent_once = |name: &RecordName| match name {
+        RecordName::Own(_) => ledger.times_sent(partition.topic, name) <= 1,
         RecordName::Bytes(size) => *size >= UNIQUE_SIZE,
         RecordName::Tombstone => false,
     };
-    if is_sent_once {
+    // The ledger counts only the first record of each call, so a later name proves nothing.
+    let is_generated = |name: &&RecordName| !name.is_named();
+    if is_sent_once(name) || names.iter().filter(is_generated).any(is_sent_once) {
         return acknowledged < 2;
     }
     // Before message format v2, each record of a call is a batch of its own.
@@ -274,7 +290,7 @@ fn is_copy(received: &Received<'_>, earlier: &StoredBatch, ledger: &Ledger) -> b
     let pending = ledger.open().filter(|send| send.partition.topic == partition.topic);
     let batches = pending.map(|send| match send.count {
         count @ 2.. if is_old_format => count,
-        _ => usize::from(send.record == name),
+        _ => usize::from(send.record == *name),
     });
     acknowledged + batches.filter(|count| *count > 0).take(2).sum::<usize>() == 1
 }

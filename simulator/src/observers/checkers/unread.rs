@@ -205,9 +205,10 @@ impl Checks {
         let mut counts = BTreeMap::<TopicPartition, Vec<_>>::new();
         for partition in self.history.partitions().filter(|of| log_start(*of, &self.history) > Offset::ZERO) {
             for (reader, jumps) in self.missed_offsets(partition, nodes) {
-                let reader = reader.name(nodes);
-                let unread = DeletedUnread { reader, partition, deleted: 0, by_operator: 0, skipped: 0 };
-                counts.entry(partition).or_default().push((jumps, unread));
+                let name = reader.name(nodes);
+                let unread =
+                    DeletedUnread { reader: name, partition, deleted: 0, by_operator: 0, skipped: 0 };
+                counts.entry(partition).or_default().push((reader, jumps, unread));
             }
         }
         if counts.is_empty() {
@@ -239,10 +240,27 @@ impl Checks {
                 self.history.get(send.partition).map_or(Offset::ZERO, |committed_log| committed_log.ordered);
             let Range { start: first, end } = offsets;
             let parts = self.not_compacted(send, first..end);
-            let within = |from: Offset, to: Offset| -> u64 {
-                parts.iter().map(|&(first, end)| (to.min(end) - from.max(first)).max(0) as u64).sum()
-            };
-            for (jumps, unread) in readers {
+            let reads = self.consumed.of(send.partition);
+            for (reader, jumps, unread) in readers {
+                // A group can skip a record and still receive it, through another member or as a retry's copy.
+                let mut unreceived = Spans::default();
+                for &(from, to) in &parts {
+                    match reads.and_then(|reads| Some((reads, reads.by_reader.get(reader)?))) {
+                        Some((reads, received)) => {
+                            let absent = reads.absent_from(received, send, from..to);
+                            absent.into_iter().for_each(|part| unreceived.add(part.start, part.end));
+                        }
+                        None => unreceived.add(from, to),
+                    }
+                }
+                // Two members can skip the same record, which counts once.
+                let mut within = |from: Offset, to: Offset| -> u64 {
+                    let before = unreceived.len();
+                    if from < to {
+                        unreceived.remove(from, to);
+                    }
+                    before - unreceived.len()
+                };
                 let later = &jumps[jumps.partition_point(|(offsets, _)| offsets.end <= first)..];
                 for (offsets, start) in later.iter().take_while(|(offsets, _)| offsets.start < end) {
                     let deleted =
@@ -253,7 +271,7 @@ impl Checks {
                 }
             }
         }
-        let all = counts.into_values().flatten().map(|(_, unread)| unread);
+        let all = counts.into_values().flatten().map(|(.., unread)| unread);
         all.filter(|unread| unread.deleted + unread.skipped > 0).collect()
     }
 

@@ -68,6 +68,9 @@ impl Runner<'_> {
             self.world.check_derived_state(event);
             self.world.checks.finish(at, event, &self.world.nodes, &audit);
         }
+        for send in audit.mistaken_for_others() {
+            self.world.checks.ledger.forget_batch(send);
+        }
         self.record_violations();
         self.world.recorder.finish();
         let violations = self.world.checks.violations().to_vec();

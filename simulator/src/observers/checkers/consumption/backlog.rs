@@ -243,12 +243,14 @@ impl Checks {
     fn count_backlogs(&self, readers: &mut [ReaderAtEnd<'_>], audit: &Audit, nodes: &Nodes) {
         let mut behind = BTreeMap::<TopicPartition, Vec<usize>>::new();
         for (index, reader) in readers.iter().enumerate() {
-            for (partition, progress) in &reader.measurements.partitions {
+            for partition in reader.measurements.partitions.keys() {
                 let Some(log) = self.history.get(*partition) else { continue };
                 let end = log.replicas.iter().map(|replica| replica.end).max();
-                let has_passed_all = end <= Some(progress.done.next_missing(Offset::ZERO));
-                // After a loss, an offset that the reader has passed can have another record.
-                if !has_passed_all || has_lost_records(log) {
+                let processed = reader.measurements.processed.get(partition).map_or(0, |it| it.once.len());
+                // Unless offsets were used twice, a reader with a record for each offset has processed all records.
+                let has_reused_offsets =
+                    has_lost_records(log) || self.history.deleted.get(*partition).is_some();
+                if end != Some(Offset(processed as i64)) || has_reused_offsets {
                     behind.entry(*partition).or_default().push(index);
                 }
             }
@@ -413,7 +415,10 @@ impl ReaderAtEnd<'_> {
             remaining -= unprocessed;
             let offsets = skipped.iter().flat_map(|offsets| offsets.start.0..offsets.end.0).map(Offset);
             for offset in offsets.take((unprocessed - waiting) as usize) {
-                let cause = if self.overtaken.get(&partition).is_some_and(|missed| missed.contains(offset)) {
+                let was_returned = !never_returned.iter().any(|offsets| offsets.contains(&offset));
+                let is_overtaken =
+                    self.overtaken.get(&partition).is_some_and(|missed| missed.contains(offset));
+                let cause = if is_overtaken && !was_returned {
                     SkipCause::Overtaken
                 } else {
                     self.measurements.partitions[&partition].cause_of(&Skipped {
@@ -421,7 +426,7 @@ impl ReaderAtEnd<'_> {
                         sent_at: send.at,
                         is_deleted: offset < log_start,
                         follows_loss: records.follows_loss,
-                        was_returned: !never_returned.iter().any(|offsets| offsets.contains(&offset)),
+                        was_returned,
                     })
                 };
                 *self.skips.counts.entry((cause, partition.topic)).or_default() += 1;

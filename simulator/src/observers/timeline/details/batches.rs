@@ -46,7 +46,14 @@ impl Batches {
     /// Returns the index of a stored batch among the batches of its partition. A batch that the cleaner has rewritten
     /// has another CRC, and is found by its base offset and leader epoch.
     pub fn index_of(&self, partition: TopicPartition, stored: &BatchInfo) -> Option<usize> {
-        let alike = self.indexes.get(&(partition, stored.base_offset, stored.epoch))?;
+        // Before message format v2, the cleaner also raises the base offset when it removes the first records.
+        let covering = || {
+            let mut earlier = self.indexes.range(..(partition, stored.base_offset, stored.epoch));
+            let ((of, _, epoch), alike) = earlier.next_back()?;
+            let covers = |index: &usize| self.all[of][*index].info.last_offset >= stored.last_offset;
+            ((*of, *epoch) == (partition, stored.epoch) && alike.last().is_some_and(covers)).then_some(alike)
+        };
+        let alike = self.indexes.get(&(partition, stored.base_offset, stored.epoch)).or_else(covering)?;
         let exact = alike.iter().find(|index| self.all[&partition][**index].info.crc == stored.crc);
         exact.or(alike.last()).copied()
     }

@@ -3,13 +3,14 @@
 //! The lines `damage:` of a summary have the reasons. The last line of a run has the same damage in short phrases.
 
 use super::removed::missed_by_readers;
+use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::client_side::duplicates_and_disorder;
 use crate::observers::checkers::consumption::{ReaderFigures, SkipCause};
 use crate::observers::trace::layout::{counted, few};
 use crate::scenarios::run::RunResult;
 use crate::simulation::figures::Experience;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most halted nodes that a summary describes one by one.
 const MOST_HALTS: usize = 3;
@@ -21,7 +22,7 @@ fn records(count: u64) -> String {
 /// Returns the text of each line `damage:`.
 pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> {
     let mut lines = missed_by_readers(&result.audit);
-    lines.extend(experience.readers.iter().flat_map(skips_with_reasons));
+    lines.extend(experience.readers.iter().flat_map(|reader| skips_with_reasons(reader, &result.audit)));
     lines.extend(experience.stalls_in_words());
     let mut counts = Vec::new();
     if result.figures.lost > 0 {
@@ -47,8 +48,7 @@ pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> 
 pub(super) fn phrases(result: &RunResult, experience: &Experience) -> Vec<String> {
     let mut phrases = Vec::new();
     for reader in &experience.readers {
-        let skips = reader.skips.counts.iter().filter(|((cause, _), _)| reason(*cause, reader).is_some());
-        let skipped: u64 = skips.map(|(_, count)| count).sum();
+        let skipped: u64 = skips(reader, &result.audit).values().map(|(count, _)| count).sum();
         if skipped > 0 {
             phrases.push(format!("{} SKIPPED {}", reader.name, records(skipped)));
         }
@@ -78,12 +78,11 @@ fn counted_damage(result: &RunResult, experience: &Experience) -> Vec<String> {
     phrases
 }
 
-/// Returns why a reader has skipped records, or `None` if that needs no line of its own.
-fn reason(cause: SkipCause, reader: &ReaderFigures) -> Option<&'static str> {
-    Some(match cause {
-        // `missed_by_readers` describes these.
-        SkipCause::Overtaken => return None,
-        SkipCause::Seek => return None,
+/// Returns why a reader has skipped records.
+fn reason(cause: SkipCause, reader: &ReaderFigures) -> &'static str {
+    match cause {
+        SkipCause::Overtaken => "its position was below the log start offset",
+        SkipCause::Seek => "the application has sought past them",
         SkipCause::Deleted => "deleted before `poll` returned them",
         SkipCause::NoOffset if reader.is_group => {
             "it had no committed offset, so auto.offset.reset=latest moved it to the end of the log"
@@ -98,22 +97,38 @@ fn reason(cause: SkipCause, reader: &ReaderFigures) -> Option<&'static str> {
         SkipCause::ReusedOffset => "after a data loss, new records got offsets that it had already passed",
         SkipCause::RecreatedTopic => "the topic was recreated, and it kept its position from the deleted one",
         SkipCause::Passed => "its position has moved on, although `poll` never returned them",
-    })
+    }
 }
 
-fn skips_with_reasons(reader: &ReaderFigures) -> Vec<String> {
-    let mut by_cause = BTreeMap::<SkipCause, (u64, Vec<&str>)>::new();
+/// Returns the number and the topics of the records that a reader has skipped, by cause. Omits those of
+/// [`missed_by_readers`] and of the application's own seeks.
+fn skips<'a>(reader: &'a ReaderFigures, audit: &Audit) -> BTreeMap<SkipCause, (u64, BTreeSet<&'a str>)> {
+    let mut by_cause = BTreeMap::<SkipCause, (u64, BTreeSet<&str>)>::new();
     for ((cause, topic), count) in &reader.skips.counts {
-        let (total, topics) = by_cause.entry(*cause).or_default();
-        *total += count;
-        topics.push(topic.name());
+        let own =
+            audit.deleted_unread.iter().filter(|it| it.reader == reader.name && it.partition.topic == *topic);
+        let described = match cause {
+            SkipCause::Overtaken => own.map(|unread| unread.deleted + unread.skipped).sum(),
+            SkipCause::Seek => *count,
+            _ => 0,
+        };
+        if *count > described {
+            let (total, topics) = by_cause.entry(*cause).or_default();
+            *total += count - described;
+            topics.insert(topic.name());
+        }
     }
-    let line = |(cause, (count, topics)): (SkipCause, (u64, Vec<&str>))| {
-        let reason = reason(cause, reader)?;
+    by_cause
+}
+
+fn skips_with_reasons(reader: &ReaderFigures, audit: &Audit) -> Vec<String> {
+    let line = |(cause, (count, topics)): (SkipCause, (u64, BTreeSet<&str>))| {
+        let topics = Vec::from_iter(topics);
+        let reason = reason(cause, reader);
         let reason = if count == 1 { reason.replace(" them", " it") } else { reason.to_owned() };
-        Some(format!("{} SKIPPED {} of {}: {reason}", reader.name, records(count), few(&topics, ", ")))
+        format!("{} SKIPPED {} of {}: {reason}", reader.name, records(count), few(&topics, ", "))
     };
-    by_cause.into_iter().filter_map(line).collect()
+    skips(reader, audit).into_iter().map(line).collect()
 }
 
 /// Adds the damage and the halted nodes to a run's JSON.
