@@ -105,8 +105,10 @@ impl Anomalies {
                 continue;
             }
             let certainly = certainly_reached.get(&partition);
-            let is_due =
-                certainly.is_some() && !send.is_removed_by_cleanup && is_of_current_topic(seen, record);
+            // The audit does not say whether compaction has removed a record that a marker has wrongly aborted.
+            let may_be_removed = send.is_removed_by_cleanup
+                || matches!(send.fate, RecordFate::Torn(_)) && record.key.is_some();
+            let is_due = certainly.is_some() && !may_be_removed && is_of_current_topic(seen, record);
             let is_certainly_passed = certainly.is_some_and(|position| offset < *position);
             if offset < *possibly {
                 self.add_record("lost-write", record, is_due && is_certainly_passed);
