@@ -289,9 +289,12 @@ fn acknowledged_at(
 ) -> Option<Time> {
     let send = match log {
         Some(_) => ledger.send_of_any_copy(partition, batch),
-        None => {
-            ledger.sends().find(|send| send.is_deleted && send.partition == partition && send.became(batch))
-        }
+        None => ledger.sends().filter(|send| send.is_deleted && send.partition == partition).find(|send| {
+            // The ledger knows only the offset of a call that a broker has acknowledged after the deletion.
+            let has_offset =
+                matches!(send.outcome, Outcome::Acked(_, Some(offset)) if offset == batch.base_offset);
+            send.became(batch) || send.batch.is_none() && has_offset
+        }),
     };
     match send.map(|send| &send.outcome) {
         Some(Outcome::Acked(at, _)) => Some(*at),
