@@ -6,10 +6,10 @@
 //!
 //! A record is identified by its key and value. Where applications cannot know a figure, the account has bounds:
 //!
-//! - Sends with equal keys and values are told apart by the offsets in their acknowledgements. Each record that is still
-//!   ambiguous, such as a tombstone with `acks=0`, widens the bounds by one.
-//! - Applications do not see that a record is lost, deleted or compacted, or how a transaction ended whose commit threw.
-//!   The account takes that from the audit, only to decide whether an unread record had to be read.
+//! - Sends with equal keys and values are told apart by the offsets in their acknowledgements. Each record that is
+//!   still ambiguous, such as a tombstone with `acks=0`, widens the bounds by one.
+//! - Applications do not see that a record is lost, deleted or compacted, or how a transaction ended whose commit
+//!   threw. The account takes that from the audit, only to decide whether an unread record had to be read.
 //! - They do not see whether a response came from a deleted topic, or from a new one with the same name.
 //! - Whether an unprocessed record is *waiting* or *skipped* is certain only if a running consumer has a position.
 //! - The time from acknowledgement to processing and the number of rebalances have wide bounds.

@@ -1,7 +1,7 @@
 //! Lists the records that show each kind of anomaly ([`Kind`]) when a run ends.
 //!
-//! Records are compared by their numbers (`numbering.rs`), and never by their offsets. Records of transactions that were
-//! not committed do not count as missing. Neither do records that retention or compaction has removed: `unread.rs`
+//! Records are compared by their numbers (`numbering.rs`), and never by their offsets. Records of transactions that
+//! were not committed do not count as missing. Neither do records that retention or compaction has removed: `unread.rs`
 //! reports what readers missed because of them.
 
 use super::client_side::Kind;

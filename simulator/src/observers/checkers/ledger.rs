@@ -660,8 +660,8 @@ impl Ledger {
         self.sent_as(partition, (batch.base_offset, batch.crc))
     }
 
-    /// Returns the `send()` call that produced a batch, also if it was acknowledged with the offset of another copy that
-    /// a retry has written. Only nearby batches are searched, because most batches without a call have no copy.
+    /// Returns the `send()` call that produced a batch, also if it was acknowledged with the offset of another copy
+    /// that a retry has written. Only nearby batches are searched, because most batches without a call have no copy.
     pub(super) fn send_of_any_copy(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<&Send> {
         const NEARBY: usize = 256;
         self.send_of(partition, batch).or_else(|| {

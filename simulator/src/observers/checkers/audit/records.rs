@@ -109,7 +109,8 @@ impl Records {
     }
 
     pub(in crate::observers::checkers) fn acknowledged(&self) -> impl Iterator<Item = AcknowledgedSend<'_>> {
-        // With `acks=0` only the batch is known. Its calls follow each other, so this has the next offset in each batch.
+        // With `acks=0` only the batch is known. Its calls follow each other, so this has the next offset in each
+        // batch.
         let mut next_in = BTreeMap::new();
         self.pairs().filter_map(move |(send, account)| {
             let Outcome::Acked(at, offset) = send.outcome else { return None };

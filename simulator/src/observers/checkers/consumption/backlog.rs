@@ -1,9 +1,9 @@
 //! Completes the measurements of each reader when the run ends, with the acknowledged records that are not processed.
 //!
 //! Such a record is *skipped* if the reader will never receive it: the reader has moved past it, or it was deleted.
-//! Otherwise it is *unprocessed*, and its time so far counts in the reader's latency. Records that were lost, aborted or
-//! replaced by compaction are neither. Nor are those before the reader's first position, unless they were sent after it
-//! had subscribed.
+//! Otherwise it is *unprocessed*, and its time so far counts in the reader's latency. Records that were lost, aborted
+//! or replaced by compaction are neither. Nor are those before the reader's first position, unless they were sent after
+//! it had subscribed.
 
 use super::skips::{SkipCause, Skipped};
 use super::stall::{self, Stall};
@@ -385,7 +385,8 @@ impl ReaderAtEnd<'_> {
         }
         let resumes_at = match self.backlogs.get(&partition) {
             Some(backlog) => backlog.resumes_at.max(log_start),
-            // A reader that no longer subscribes to the partition has skipped only the records below those it processed.
+            // A reader that no longer subscribes to the partition has skipped only the records below those it
+            // processed.
             None => {
                 end = end.min(progress.next);
                 progress.next
