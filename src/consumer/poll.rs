@@ -247,6 +247,8 @@ impl Consumer {
     /// offsets before it rejoins the group. Returns true if that commit is unfinished and prevents `poll` from
     /// returning records.
     fn poll_coordinator(&mut self, env: &mut Env<'_>) -> bool {
+        // The call counts also if it ends at the commit or the metadata request that precede a rejoin.
+        self.member_mut().membership.restart_poll_interval(env.now);
         let rule = self.era.rules.commit_before_joining;
         let meanwhile = rule.meanwhile(self.member_mut().membership.is_eager());
         if !self.is_blocked_by_commit() && !self.knows_matching_topics(env) {

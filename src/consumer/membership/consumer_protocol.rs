@@ -201,7 +201,7 @@ impl Membership {
     /// Runs the application's part of the protocol at the start of an iteration of `poll`: reports lost partitions,
     /// joins, and throws a fatal error.
     pub(in crate::consumer) fn on_poll(&mut self, now: Time) {
-        self.poll_ends_at = now + self.settings.max_poll_interval;
+        self.restart_poll_interval(now);
         let state = self.own().state;
         match state {
             MemberState::Unsubscribed | MemberState::Fenced | MemberState::Stale => self.begin_to_join(now),

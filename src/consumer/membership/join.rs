@@ -19,9 +19,14 @@ use crate::time::Time;
 const PROTOCOL_TYPE: &str = "consumer";
 
 impl Membership {
+    /// Starts `max.poll.interval.ms` anew, because the application is in `poll` (`pollHeartbeat`).
+    pub(in crate::consumer) fn restart_poll_interval(&mut self, now: Time) {
+        self.poll_ends_at = now + self.settings.max_poll_interval;
+    }
+
     /// Runs the group protocol for the polling thread. Returns the FindCoordinator or JoinGroup request that is due.
     pub fn poll(&mut self, now: Time) -> Option<Request> {
-        self.poll_ends_at = now + self.settings.max_poll_interval;
+        self.restart_poll_interval(now);
         self.handle_lost_request();
         if self.waiting.is_some() || self.finds_coordinator || now < self.not_before {
             return None;
