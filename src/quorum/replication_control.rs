@@ -232,7 +232,7 @@ impl QuorumController {
         } else if !is_isr {
             Err(KafkaError::InvalidRequest)
         } else if (!wanted.new_isr.iter().all(|member| self.state.is_active(*member))
-            || self.has_stale_broker_epoch(wanted))
+            || self.era.rules.isr_broker_epoch.is_checked() && self.has_stale_broker_epoch(wanted))
             && !planted.admits_the_fenced()
         {
             Err(KafkaError::IneligibleReplica)

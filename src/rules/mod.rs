@@ -592,6 +592,7 @@ rules! {
     lost_heartbeat: quorum::lost_heartbeat::LostHeartbeat,
     stale_brokers: quorum::stale_brokers::StaleBrokers,
     stale_fetch_epoch: quorum::stale_fetch_epoch::StaleFetchEpoch,
+    isr_broker_epoch: quorum::isr_broker_epoch::IsrBrokerEpoch,
     former_life: quorum::former_life::FormerLife,
     last_known_leader: quorum::last_known_leader::LastKnownLeader,
     unclean_election: quorum::unclean_election::UncleanElection,

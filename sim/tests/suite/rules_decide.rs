@@ -45,6 +45,11 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         &["32-bits", "64-bits"],
         "the values differ from 2 GiB on, which is above the size limit of a scenario",
     ),
+    (
+        "isr-broker-epoch",
+        &["ignored"],
+        "before 3.5, AlterPartition has no broker epochs that the other value could check",
+    ),
     ("session-release", &["up-to-other-member", "all"], IN_SHARE_TESTS),
     ("lag-after-reset", &["unknown", "known"], IN_SHARE_TESTS),
     ("stored-start", &["last-write", "highest"], IN_SHARE_TESTS),

@@ -11,6 +11,7 @@ pub mod empty_follower;
 pub mod fixed_voters;
 pub mod former_life;
 pub mod heartbeat_retry;
+pub mod isr_broker_epoch;
 pub mod isr_from_log;
 pub mod isr_order;
 pub mod last_known_leader;
@@ -58,6 +59,7 @@ pub fn names() -> Vec<&'static str> {
         heartbeat_retry::HeartbeatRetry::NAME,
         stale_brokers::StaleBrokers::NAME,
         stale_fetch_epoch::StaleFetchEpoch::NAME,
+        isr_broker_epoch::IsrBrokerEpoch::NAME,
         former_life::FormerLife::NAME,
         last_known_leader::LastKnownLeader::NAME,
         unclean_election::UncleanElection::NAME,
