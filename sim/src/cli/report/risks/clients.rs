@@ -3,12 +3,13 @@
 use super::{Server, Subject, first_few, sentence};
 use crate::tools::upgrade::producers_with_weak_acks;
 use kafka::config::{ConsumerConfig, OffsetReset, ProducerConfig};
+use kafka::messages::produce::Acks;
 use kafka::time::Micros;
 use simulator::scenarios::client_settings;
 use simulator::scenarios::cluster::ClientSpec;
 use simulator::scenarios::eras::of_node;
 use simulator::scenarios::groups::CommitsWord;
-use simulator::scenarios::step::Step;
+use simulator::scenarios::step::{Process, Step};
 
 /// A producer or a consumer, with its configuration.
 struct Client<'a, Config> {
@@ -67,7 +68,10 @@ fn of_producers<'a>(
 ) -> Vec<(&'static str, Vec<&'a str>)> {
     let retries_without_idempotence = |it: &Client<'_, ProducerConfig>| {
         let deciding = ["enable.idempotence", "retries", "max.in.flight.requests.per.connection"];
-        !it.config.idempotence && it.config.retries > 0 && deciding.iter().any(|name| it.is_given(name))
+        // `acks=1` turns off the idempotence that newer releases have by default.
+        let has_weak_acks = it.is_given("acks") && it.config.acks == Acks::Leader;
+        let is_stated = has_weak_acks || deciding.iter().any(|name| it.is_given(name));
+        !it.config.idempotence && it.config.retries > 0 && is_stated
     };
     let is_too_long = |timeout: Micros| brokers.iter().any(|it| timeout > it.config.transactions.max_timeout);
     vec![
@@ -116,8 +120,8 @@ fn of_consumers<'a>(
         ),
         (
             "A consumer that needs longer than max.poll.interval.ms for max.poll.records records is removed from its \
-             group whenever it has such a backlog",
-            those(consumers, is_too_slow_for_a_full_poll),
+             group if a poll returns that many",
+            those(consumers, |it| is_too_slow_for_a_full_poll(subject, it)),
         ),
     ]
 }
@@ -126,23 +130,26 @@ fn has_threads(spec: &ClientSpec) -> bool {
     spec.threads.is_some_and(|threads| threads > 0)
 }
 
+/// Returns the steps that change how a consumer's application processes records.
+fn process_steps<'a>(subject: &'a Subject, consumer: &'a str) -> impl Iterator<Item = &'a Process> {
+    subject.own.steps.iter().filter_map(move |step| match step {
+        Step::Process(process) if process.by.0.iter().any(|name| name == consumer) => Some(process),
+        _ => None,
+    })
+}
+
 /// Returns whether a consumer commits before its work, or whether its threads may be working at an automatic commit.
 fn commits_early(subject: &Subject, consumer: &Client<'_, ConsumerConfig>) -> bool {
-    let mut commits = consumer.spec.commits;
-    for step in &subject.own.steps {
-        if let Step::Process(process) = step
-            && process.by.0.iter().any(|name| name == consumer.name)
-        {
-            commits = process.commits.or(commits);
-        }
-    }
-    commits == Some(CommitsWord::BeforeWork)
+    let changed = process_steps(subject, consumer.name).filter_map(|process| process.commits).last();
+    changed.or(consumer.spec.commits) == Some(CommitsWord::BeforeWork)
         || consumer.config.group.auto_commit && has_threads(consumer.spec)
 }
 
-fn is_too_slow_for_a_full_poll(consumer: &Client<'_, ConsumerConfig>) -> bool {
+fn is_too_slow_for_a_full_poll(subject: &Subject, consumer: &Client<'_, ConsumerConfig>) -> bool {
     let group = &consumer.config.group;
-    let each = consumer.spec.processing.map_or(Micros::ZERO, |span| span.0);
+    let changed = process_steps(subject, consumer.name).filter_map(|process| process.each).last();
+    let each = changed.or(consumer.spec.processing).map_or(Micros::ZERO, |span| span.0);
     let full_poll = Micros(each.0.saturating_mul(group.max_poll_records.into()));
-    group.id.is_some() && !has_threads(consumer.spec) && full_poll > group.max_poll_interval
+    let is_member = group.id.is_some() && consumer.spec.assign.is_none();
+    is_member && !has_threads(consumer.spec) && full_poll > group.max_poll_interval
 }

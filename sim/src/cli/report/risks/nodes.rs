@@ -37,8 +37,12 @@ fn of_quorum(subject: &Subject) -> Vec<String> {
     } else if count > 2 {
         let in_a_rack = most_voters_in_a_rack(subject);
         if in_a_rack * 2 >= count {
+            let one_rack = match subject.separate_controllers() {
+                [] => "One rack",
+                _ => "If the controllers are in the brokers' racks, one rack",
+            };
             all.push(format!(
-                "One rack has {in_a_rack} of the {count} voters of the KRaft quorum, which loses its majority with \
+                "{one_rack} has {in_a_rack} of the {count} voters of the KRaft quorum, which loses its majority with \
                  that rack"
             ));
         }
