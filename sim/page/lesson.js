@@ -21,21 +21,24 @@ export function introducedBy(run, remark) {
 }
 
 /**
- * Returns the moment that shows the point of a story: that of its `show` step, or else its first violation.
+ * Returns the moment that shows the point of a story: the event that decided its failure, or else the moment of its
+ * `show` step, or else its first violation.
  * @param {Run} run
  * @param {Row[]} rows
  * @returns {{ row: Row, event: number, micros: number } | undefined}
  */
 export function keyMoment(run, rows) {
   const point = run.trace.picture?.point;
-  if (!point) {
-    const row = rows.find(({ storyLine }) => storyLine?.kind === "violated");
+  // The page of a failed `trial test` is about the failure of the user's program, and not that of the cluster.
+  const deciding = run.trace.failure ? undefined : rows.find(({ storyLine }) => storyLine?.fact?.decides);
+  if (deciding || !point) {
+    const row = deciding ?? rows.find(({ storyLine }) => storyLine?.kind === "violated");
     return row && { row, event: row.event, micros: run.times[row.event] };
   }
   const remarks = rows.filter(isRemark);
   const remark = remarks[point.remarks - 1];
-  // The steps after the next remark can run at the same simulated time, and undo what the point shows.
-  const event = Math.min(run.eventAt(point.time_us), remarks[point.remarks]?.event ?? Infinity);
+  // Later steps can run at the same simulated time, and undo what the point shows.
+  const event = point.event ?? Math.min(run.eventAt(point.time_us), remarks[point.remarks]?.event ?? Infinity);
   const facts = rows.filter((row) => row.event <= event && row.micros === undefined && row.storyLine?.node !== undefined);
   const row = [rows[0], remark, facts.at(-1)].filter((one) => one !== undefined).sort((one, other) => rows.indexOf(other) - rows.indexOf(one))[0];
   return { row, event: Math.max(event, row.event), micros: Math.max(point.time_us, run.times[row.event]) };

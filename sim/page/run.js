@@ -12,7 +12,7 @@
 /** @typedef {{ sender: number, sent_us?: number, acks?: string, acked?: number, duplicates?: number, producer_id?: number, marker?: string, key?: string, reads: [event: number, node: number, from: number, to: number][] }} Batch */
 /** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[], batches?: Batch[] }} Partition */
 /** @typedef {{ name: string, kind: string, id: number | null, rack?: string | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
-/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, partition?: string | null, values?: { call?: string, error?: string | null } } }} StoryLine */
+/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, decides?: boolean, partition?: string | null, values?: { call?: string, error?: string | null } } }} StoryLine */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
 /** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
@@ -75,7 +75,7 @@
  * @property {Transaction[]} transactions
  * @property {{ node: number, state: Changes<QuorumState>, offsets: Changes<[end: number, highWatermark: number | null, applied: number]> }[]} quorum
  * @property {{ node: number, state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null>, requests?: Changes<[api: string, client: number, isQueued: boolean, since: number][] | null> }[]} load
- * @property {{ point: { view: string, partition: string | null, time_us: number, remarks: number } | null, introduced: [part: string, remarks: number][] }} [picture]
+ * @property {{ point: { view: string, partition: string | null, time_us: number, event?: number, remarks: number } | null, introduced: [part: string, remarks: number][] }} [picture]
  * @property {{ at_us: number | null }} [hands_on] added by the playground: the time from which a hands-on session plays
  * @property {{ lesson: number, lessons: number, previous: string, next: string, contents: string, playground: string }} [tour] added by the site: a lesson's number and links
  * @property {Failure} [failure] only in the session of a failed `trial test`

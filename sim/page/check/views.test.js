@@ -269,3 +269,14 @@ test("each key has its own colour, and consumers show the order in which they ha
   assert.deepEqual(await accessibilityViolations(page), []);
   await page.close();
 });
+
+test("the key moment of a failing story is the event that decided it", async () => {
+  const stories = { "election/unclean": /UNCLEAN/, "truncation/high-watermark": /TRUNCATES 2 → 1/, "groups/cooperative-livelock": /LEAVES its group/ };
+  for (const [story, event] of Object.entries(stories)) {
+    const page = await openAtPoint(story);
+    await page.keyboard.press("End");
+    await press(page, "Key moment");
+    assert.match(await page.locator("[aria-current=step]").innerText(), event);
+    await page.close();
+  }
+});

@@ -377,25 +377,32 @@ pub struct Failing {
   trial why truncation/high-watermark --era 0.10.2
   trial why groups/double-ownership --moments 200 --futures 50 --format json
 
-`why` explains a failure in three parts:
-1. It prints the events that led to the failure.
-2. It tests which single changes prevent the failure. Each test removes one step of the scenario, or uses one \
-rule of a later Kafka release.
-3. It estimates when the failure became likely. From several points in time, it continues the run with other \
-random seeds, and counts how many of these runs fail. Look for a sharp rise in that count.
-Exit codes: 0 the failure is explained, 2 bad input, such as a scenario that does not fail.")]
+`why` prints each part as soon as it knows it:
+1. The run's failures, the event that decided each, and the events that led to the most severe one.
+2. The cause of each failure: a flaw of Kafka, or a setting, a default or a step of the scenario.
+3. The results of reruns with the fix or another setting, without each step, and with each rule of a later Kafka \
+release. \"The run passes\" means that the rerun violates no property and loses no record.
+4. When the failure became likely. From several points in time, it continues the run with other random seeds, and \
+counts how many of these runs fail. Look for a sharp rise in that count.
+
+The same input always gives the same output, unless the time runs out. `why` tells you if that happens.
+Exit codes: 0 the analysis was printed, with or without a cause, 2 bad input, such as a scenario that does not fail.")]
 pub struct Why {
     /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
     /// The approximate number of points in time at which to estimate how likely the failure is. From each point, the
-    /// run is continued several times with other random seeds.
-    #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
-    pub moments: u64,
+    /// run is continued several times with other random seeds [default: 72, or fewer for a long run].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
+    pub moments: Option<u64>,
     /// How many times to continue the run with another random seed from each point in time (see --moments). 0 skips
-    /// this estimate of how likely the failure is.
-    #[arg(long, default_value_t = 12, value_name = "N", allow_negative_numbers = true, value_parser = futures)]
-    pub futures: u32,
+    /// this estimate of how likely the failure is [default: 12, or fewer for a long run].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = futures)]
+    pub futures: Option<u32>,
+    /// The limit on processor time for reruns [default: 25s]. The default does not limit the reruns that --moments or
+    /// --futures ask for.
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub budget: Option<Duration>,
     /// The output format: text, or one JSON object.
     #[arg(long, default_value = "text")]
     pub format: Format,

@@ -25,7 +25,7 @@ use simulator::scenarios::run::RunResult;
 use simulator::search::jobs::Watch;
 use simulator::search::why::case::Case;
 use simulator::search::why::failure::Failure;
-use simulator::search::why::report::{event_data, event_lines, supported_data, supported_text};
+use simulator::search::why::report::{data as why_data, event_data, event_lines};
 use simulator::simulation::World;
 use std::path::{Path, PathBuf};
 
@@ -298,15 +298,16 @@ impl Session {
             self.failing(&arguments.failing, &mut |world, observed| causes.observe(world, observed), out)?;
         let events = causes.led_to(journal, &snapshot, &failure);
         let result = &snapshot.result;
-        let lifted = match lifted(&[journal], &failure) {
-            Ok((case, failure)) => Ok(super::why::analyse(case, Some(failure), arguments)?),
-            Err(reason) => Err(reason),
+        let lifted = lifted(&[journal], &failure);
+        let analyse = |out: &mut Out| match &lifted {
+            Ok((case, failure)) => super::why::analyse(case, Some(failure.clone()), arguments, out).map(Some),
+            Err(_) => Ok(None),
         };
         if arguments.format == Format::Json {
             let data = json!({
                 "failure": failure.name(), "era": result.era.to_string(), "seed": result.seed,
                 "slice": events.iter().map(event_data).collect::<Vec<_>>(),
-                "scenario": lifted.as_ref().ok().map(|(why, support)| supported_data(why, support.as_ref())),
+                "scenario": analyse(out)?.as_ref().map(why_data),
                 "no_scenario": lifted.as_ref().err(),
             });
             out.line(&harmless(&data.to_string()));
@@ -324,9 +325,10 @@ impl Session {
             built-in clients replace the real ones.";
         let paragraph = format!("{limit} {}", lifted.as_ref().err().map_or(source, String::as_str));
         wrapped(&paragraph, PAGE).iter().for_each(|line| out.line(line));
-        if let Ok((why, support)) = &lifted {
-            out.text(&format!("\n{}", supported_text(why, support.as_ref())));
+        if lifted.is_ok() {
+            out.line("");
         }
+        analyse(out)?;
         Ok(Outcome::AsExpected)
     }
 

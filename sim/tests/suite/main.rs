@@ -116,6 +116,8 @@ mod vectors;
 mod view;
 mod view_details;
 mod why;
+mod why_settings;
+mod why_stories;
 mod written;
 
 /// The allocator of the `trial` command, which is faster than the system's for a simulation.

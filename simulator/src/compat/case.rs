@@ -9,12 +9,13 @@ use crate::scenarios::run::{self, Budget, Fork, Going, Onlooker, RunResult};
 use crate::search::shrink::{self, Progress, bench};
 use crate::search::why::chances::Chance;
 use crate::search::why::failure::Failure;
+use crate::search::why::finding::Finding;
 use crate::search::why::fixing_changes::{FixingChanges, Reason};
 use crate::search::why::known::Known;
 use crate::search::why::search::{self, Judge};
 use crate::search::why::slice::Slice;
 use crate::search::why::variations::{self, Ruled};
-use crate::search::why::{case, report};
+use crate::search::why::{analysis, case};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
 
@@ -27,7 +28,7 @@ mirror! {
     pub struct Case = case::Case { plan: Scenario, release: Release, rules: Vec<Override>, seed: u64 }
 
     #[derive(Clone, PartialEq, Debug)]
-    pub struct Spared = variations::Spared { index: usize, step: Step, breaks: Option<bool> }
+    pub struct Spared = variations::Spared { index: usize, step: Step, breaks: Option<bool> } + { remaining }
 
     #[derive(Clone, Debug)]
     pub struct Tried = bench::Tried { realised: Scenario, verdict: Verdict }
@@ -43,7 +44,7 @@ mirror! {
         of_seeds: u64,
         cut_short: bool,
         saved: (u64, u64),
-    }
+    } + { scenario_causes }
 }
 
 impl Case {
@@ -137,16 +138,14 @@ pub struct Why {
 }
 
 impl Why {
-    pub(super) fn to_working(&self) -> report::Why {
-        report::Why {
-            case: self.case.to_working(),
-            failure: self.failure.clone(),
-            reason: self.reason.clone(),
+    pub(super) fn to_working(&self) -> analysis::Why {
+        analysis::Why {
             slice: self.slice.clone(),
+            findings: vec![Finding::of_reason(self.failure.clone(), &self.reason)],
             rules: self.rules.clone(),
             steps: self.steps.to_working(),
-            fields: Vec::new(),
             chances: self.chances.clone(),
+            ..analysis::Why::empty(self.case.to_working(), self.failure.clone())
         }
     }
 }

@@ -54,10 +54,12 @@ macro_rules! same {
 }
 
 /// Declares released structs whose working counterparts have the same fields, and implements [`Convert`] for them.
+/// Fields that only the working struct has are listed after `+`. A conversion drops them, or gives them their default.
 macro_rules! mirror {
     ($(
         $(#[$attribute:meta])*
         pub struct $name:ident = $($working:ident)::+ { $($(#[$about:meta])* $field:ident: $type:ty),* $(,)? }
+        $(+ { $($added:ident),* })?
     )*) => {$(
         $(#[$attribute])*
         pub struct $name { $($(#[$about])* pub $field: $type,)* }
@@ -66,11 +68,14 @@ macro_rules! mirror {
             type Working = $($working)::+;
 
             fn into_working(self) -> Self::Working {
-                Self::Working { $($field: $crate::compat::convert::Convert::into_working(self.$field),)* }
+                Self::Working {
+                    $($field: $crate::compat::convert::Convert::into_working(self.$field),)*
+                    $($($added: Default::default(),)*)?
+                }
             }
 
             fn from_working(working: Self::Working) -> $name {
-                let Self::Working { $($field),* } = working;
+                let Self::Working { $($field,)* $($($added: _,)*)? } = working;
                 $name { $($field: $crate::compat::convert::Convert::from_working($field),)* }
             }
         }

@@ -26,6 +26,7 @@ pub mod chances {
     use crate::search::why::chances as working;
     use crate::search::why::executor::Executor;
     use crate::search::why::failure::Failure;
+    use crate::search::why::rerun::Reruns;
 
     pub use crate::search::why::chances::{Chance, jump};
 
@@ -36,7 +37,8 @@ pub mod chances {
         (moments, futures): (u64, u32),
         crew: &C,
     ) -> Result<Vec<Chance>, Problem> {
-        working::chances(&case.to_working(), failure, budget, (moments, futures), crew)
+        let sampling = working::Sampling { moments, futures };
+        working::chances(&case.to_working(), failure, Reruns::unlimited(budget), sampling, crew)
     }
 }
 
@@ -105,6 +107,7 @@ pub mod otherwise {
     use crate::scenarios::run::Budget;
     use crate::search::why::executor::Executor;
     use crate::search::why::failure::Failure;
+    use crate::search::why::rerun::Reruns;
     use crate::search::why::variations as working;
     use std::collections::BTreeSet;
 
@@ -112,11 +115,11 @@ pub mod otherwise {
     pub use crate::search::why::variations::Ruled;
 
     pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
-        working::rules(&case.to_working(), failure, budget, crew)
+        working::rules(&case.to_working(), failure, Reruns::unlimited(budget), crew)
     }
 
     pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
-        Convert::from_working(working::steps(&case.to_working(), failure, budget, crew))
+        Convert::from_working(working::steps(&case.to_working(), failure, Reruns::unlimited(budget), crew))
     }
 
     pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {

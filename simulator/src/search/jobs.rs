@@ -116,25 +116,41 @@ pub fn show_if_due(bar: &ProgressBar) {
 
 /// Runs one job, and shows a spinner with the message `says` if the job takes longer than a second.
 pub fn with_spinner<T>(says: &str, job: impl FnOnce() -> T) -> T {
-    let (done, waiting) = mpsc::channel::<()>();
-    let goes_on = move |time: Duration| waiting.recv_timeout(time) == Err(mpsc::RecvTimeoutError::Timeout);
-    std::thread::scope(|scope| {
-        scope.spawn(move || {
-            if goes_on(PROGRESS_DELAY) {
-                let bar = ProgressBar::new_spinner();
-                bar.set_style(spinner());
-                bar.set_message(says.to_owned());
-                while goes_on(TICK) {
-                    bar.tick();
-                }
-                bar.finish_and_clear();
-            }
-        });
-        // The spinner thread stops when this channel sender is dropped. That happens when the job returns, and also
-        // when it panics.
-        let _done = done;
-        job()
-    })
+    let spinner = Spinner::new(says);
+    sampled(TICK, || spinner.tick(), job)
+}
+
+/// A spinner with a message. It appears on a terminal after a second, and disappears when it is dropped.
+pub struct Spinner(ProgressBar);
+
+impl Spinner {
+    /// Creates a spinner that is not shown yet.
+    pub fn new(message: &str) -> Spinner {
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
+        Spinner(bar.with_style(spinner()).with_message(message.to_owned()))
+    }
+
+    /// Replaces the message.
+    pub fn say(&self, message: &str) {
+        self.0.set_message(message.to_owned());
+    }
+
+    /// Draws the spinner, if it is due.
+    pub fn tick(&self) {
+        show_if_due(&self.0);
+        self.0.tick();
+    }
+
+    /// Hides the spinner while `print` writes other output.
+    pub fn suspend(&self, print: impl FnOnce()) {
+        self.0.suspend(print);
+    }
+}
+
+impl Drop for Spinner {
+    fn drop(&mut self) {
+        self.0.finish_and_clear();
+    }
 }
 
 /// Runs one job, and shows a progress bar if the job takes longer than a second. The job counts up to `total` in

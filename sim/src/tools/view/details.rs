@@ -72,7 +72,10 @@ impl ViewModel<'_> {
     fn picture(&self) -> Value {
         let presentation = self.world.recorder.presentation();
         let point = presentation.point.as_ref().map(|point| {
-            json!({ "view": point.view, "partition": point.partition, "time_us": point.at.0, "remarks": point.remarks })
+            json!({
+                "view": point.view, "partition": point.partition, "time_us": point.at.0, "remarks": point.remarks,
+                "event": self.number(point.event),
+            })
         });
         json!({ "point": point, "introduced": presentation.introduced })
     }

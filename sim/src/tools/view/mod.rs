@@ -28,6 +28,7 @@ use simulator::observers::trace::recorder::Recorder;
 use simulator::scenarios::report::{in_full, is_broken, judged, of_clients};
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::search::why::deciding_event::deciding_event;
 use simulator::search::why::failure::Failure;
 use simulator::search::why::slice::led_to;
 use simulator::simulation::World;
@@ -108,7 +109,7 @@ impl<'a> ViewModel<'a> {
     /// If the run did not record its timeline (`World::keep_moments`).
     pub(crate) fn from_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
         let moments = kept(&result.world);
-        let (story, places) =
+        let (mut story, places) =
             story::lines(&result.world.recorder, &result.world.nodes, moments, &result.violations);
         let scenario = ready.scenario();
         let own = Rules::of(result.era.release).values();
@@ -139,7 +140,12 @@ impl<'a> ViewModel<'a> {
             .zip(&moments.events)
             .map(|(event, (_, cause))| (EventId(event), *cause))
             .collect();
-        let causes = Failure::all(result).into_iter().map(|failure| Causes {
+        let failures = Failure::all(result);
+        let deciding = failures.first().and_then(|failure| deciding_event(result, failure));
+        if let Some(place) = deciding.and_then(|entry| places[entry]) {
+            story[place].facts["decides"] = true.into();
+        }
+        let causes = failures.into_iter().map(|failure| Causes {
             of: failure.to_string(),
             places: led_to(result, &failure, &chain).iter().filter_map(|cause| places[cause.entry]).collect(),
         });

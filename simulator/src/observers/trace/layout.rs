@@ -42,6 +42,16 @@ pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
     }
 }
 
+/// Joins a list for a sentence, as in "a, b and c". A long list is abbreviated as by [`few`].
+pub(crate) fn enumerated<T: AsRef<str>>(all: &[T]) -> String {
+    match all {
+        [first @ .., last] if !first.is_empty() && all.len() <= LONGEST_LIST => {
+            format!("{} and {}", few(first, ", "), last.as_ref())
+        }
+        _ => few(all, ", "),
+    }
+}
+
 /// Escapes untrusted text for a terminal. Control characters and bidirectional overrides become JSON-style `\u001b`
 /// escapes; newlines and tabs become spaces.
 pub fn harmless(text: &str) -> Cow<'_, str> {

@@ -1,5 +1,6 @@
 //! What a scenario's author has said about the presentation of its story, with the steps `show` and `introduce`.
 
+use crate::base::facts::EventId;
 use kafka::note::Decided;
 use kafka::time::Time;
 
@@ -9,6 +10,8 @@ pub struct Point {
     pub view: &'static str,
     pub partition: Option<String>,
     pub at: Time,
+    /// The last event before this moment. Later steps can cause further events at the same time.
+    pub event: EventId,
     /// The number of remarks, questions and answers before this moment.
     pub remarks: usize,
 }

@@ -70,7 +70,7 @@ impl Applications {
 
 impl ClientSpec {
     /// Returns how the client's application processes records at the start of a run.
-    pub(in crate::scenarios) fn first_processing(&self) -> Processing {
+    pub(crate) fn first_processing(&self) -> Processing {
         let first = Processing {
             threads: self.threads.unwrap_or_default(),
             pauses: self.pauses.unwrap_or_default(),

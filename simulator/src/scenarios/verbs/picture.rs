@@ -1,6 +1,7 @@
 //! The scenario steps `show` and `introduce`, which tell the page of a run what to draw. They do not affect the run.
 
 use super::{Verb, verb};
+use crate::base::facts::EventId;
 use crate::observers::trace::presentation::Point;
 use crate::scenarios::check::mentions::partition_at;
 use crate::scenarios::names::Names;
@@ -119,8 +120,9 @@ impl Verb<Show> for verb::Show {
 
     fn act(show: &Show, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
         let (at, partition) = (run.world.now(), show.partition.as_ref().map(|of| of.0.to_string()));
+        let event = EventId(run.world.events().saturating_sub(1));
         run.world.recorder.present(|presentation, remarks| {
-            presentation.point = Some(Point { view: show.view.word(), partition, at, remarks });
+            presentation.point = Some(Point { view: show.view.word(), partition, at, event, remarks });
             presentation.rules = show
                 .rules
                 .as_ref()

@@ -31,16 +31,16 @@ pub mod waits;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::RunResult;
 use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::validate;
 use crate::scenarios::write::write;
-use crate::search::why::Support;
 use crate::search::why::case::Case;
 use crate::search::why::executor::Executor;
-use crate::search::why::failure::{Failure, NEVER_ENDS};
+use crate::search::why::explain::of_scenario_cause;
+use crate::search::why::failure::{Failure, names_of};
 use crate::search::why::fixing_changes::Reason;
+use crate::search::why::scenario_causes::ScenarioCause;
 use crate::search::why::search::Search;
 use bench::Bench;
 
@@ -80,6 +80,8 @@ pub struct Shrunk {
     pub failure: Failure,
     /// The cause of the failure, if one was found.
     pub reason: Reason,
+    /// The settings, applications and steps with which Kafka permits the failure by design.
+    pub scenario_causes: Vec<ScenarioCause>,
     /// The number of candidate scenarios that the shrinker tried.
     pub tries: u64,
     /// How much work the shrinker saved by resuming runs from simulation snapshots: the number of simulator events
@@ -107,6 +109,10 @@ impl Shrunk {
                 format!("the failure depends on the seed: {failing} of {tested} seeds fail this way")
             }
         };
+        let scenario_cause = self.scenario_causes.first().filter(|cause| match reason.fix() {
+            Some(fix) => fix.unidentified_release().is_some() && cause.changed_default.is_some(),
+            None => true,
+        });
         vec![
             format!(
                 "{failure} in {release}: shrunk to {step_count} steps from {original_step_count}; {reproducibility}",
@@ -114,8 +120,9 @@ impl Shrunk {
                 step_count = executed_steps(scenario),
                 original_step_count = before,
             ),
-            match (failure, reason) {
-                (Failure::Loses(loss), Reason::Unattributed(_)) => {
+            match (failure, reason, scenario_cause) {
+                (_, _, Some(cause)) => of_scenario_cause(cause, case.release),
+                (Failure::Loses(loss), Reason::Unattributed(_), None) => {
                     format!(
                         "losing records is expected with {setting_or_fault}",
                         setting_or_fault = loss.name()
@@ -151,71 +158,12 @@ pub const FEW_SEEDS: u64 = 20;
 /// # Errors
 /// If the run does not fail, or does not have the failure in `asked`.
 pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason, u64), Problem> {
-    diagnosis(case, asked).map(|Diagnosis { failure, reason, events, .. }| (failure, reason, events))
-}
-
-/// The failure of a test case, and its cause.
-pub struct Diagnosis {
-    pub failure: Failure,
-    pub reason: Reason,
-    /// The results of the reruns, with and without the fix, that confirmed the cause of the failure. `None` if no cause
-    /// was found.
-    pub support: Option<Support>,
-    /// The number of events in the failing run.
-    pub events: u64,
-}
-
-/// Runs a scenario and finds the cause of its failure, like [`diagnose`]. Also returns the result of the reruns that
-/// confirmed the cause.
-pub fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosis, Problem> {
-    let gone = case.first(false)?;
-    let all = Failure::all(&gone.result);
-    let failure = match asked {
-        Some(asked) if asked.is_in(&gone.result) => asked.clone(),
-        Some(requested_name) => {
-            let problem = Problem::new(format!("this run does not have the failure {requested_name}"));
-            let names: Vec<&str> = all.iter().map(Failure::name).collect();
-            return Err(match names.is_empty() {
-                true => problem.help("no property is violated and no record is lost"),
-                false => problem.help(format!(
-                    "the run's failures are: {failure_names}",
-                    failure_names = names.join(", ")
-                )),
-            });
-        }
-        None => all.first().cloned().ok_or_else(|| {
-            let problem =
-                Problem::new("this run does not fail: no property is violated and no record is lost");
-            match &gone.result.unmet {
-                Some(unmet) => problem.help(format!(
-                    "the run stopped before the end of the scenario: {reason}",
-                    reason = unmet.what
-                )),
-                None => problem.help(match gone.result.experience().stalls_in_words().first() {
-                    Some(stall) => format!(
-                        "{stall}. To treat a group without progress as a failure, add `\"in_force\": \
-                         [\"consumer-progress\"]` to the file"
-                    ),
-                    None => "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`)"
-                        .to_owned(),
-                }),
-            }
-        })?,
-    };
-    let budget = Case::budget(gone.result.events);
-    let last_copy = failure.last_copy(&gone.result);
+    let result = case.first(false)?.result;
+    let failure = Failure::chosen(&result, asked)?;
     let fails_by = [failure.name()];
-    let search = Search::new(case, &fails_by, &names, budget);
-    let fix = search.fix();
-    let support = fix.as_ref().and_then(|fix| search.support(fix));
-    let reason = fix.map_or(Reason::Unattributed(last_copy), Reason::MendedBy);
-    Ok(Diagnosis { failure, reason, support, events: gone.result.events })
-}
-
-/// Returns the names of a run's failures.
-fn names(result: &RunResult) -> Vec<&'static str> {
-    let ends = result.unmet.is_none();
-    Failure::all(result).iter().map(Failure::name).chain((!ends).then_some(NEVER_ENDS)).collect()
+    let fix = Search::new(case, &fails_by, &names_of, Case::budget(result.events)).fix();
+    let reason = fix.map_or_else(|| Reason::Unattributed(failure.last_copy(&result)), Reason::MendedBy);
+    Ok((failure, reason, result.events))
 }
 
 /// Shrinks a failing test case to a minimal scenario that fails for the same reason.
@@ -230,7 +178,7 @@ pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Pro
     // If the cause of the failure was not found before shrinking, search again with the shrunk scenario. It often fails
     // reliably even if the original scenario failed for too few seeds to identify a cause.
     if bench.reason.fix().is_none() && !bench.stopped {
-        bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
+        (_, bench.reason, _) = diagnose(&bench.case(), Some(&bench.failure))?;
     }
     bench.say("running the shrunk scenario in all releases and with other seeds");
     let shrunk = report::finish(bench);

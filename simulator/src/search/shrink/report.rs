@@ -28,9 +28,13 @@ use crate::scenarios::words::Table;
 use crate::scenarios::write::write;
 use crate::search::why::case::Case;
 use crate::search::why::explain::sentences;
+use crate::search::why::failing_run::FailingRun;
 use crate::search::why::failure::Failure;
+use crate::search::why::finding::Finding;
 use crate::search::why::fixing_changes::Reason;
-use crate::search::why::slice::{Part, Slice, slice};
+use crate::search::why::rerun::Reruns;
+use crate::search::why::scenario_causes::by_design;
+use crate::search::why::slice::{Part, Slice};
 use kafka::collections::{Collect, SharedSort};
 use kafka::era::{Era, Release};
 
@@ -41,8 +45,11 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let mut scenario = with_short_record_names(&case.plan);
     let case = Case { plan: scenario.clone(), ..case };
     let all = (0..case.plan.steps.len()).collect_set();
-    if let Ok(slice) = slice(&case, &bench.failure, &all) {
-        label(&mut scenario, &slice, release);
+    let mut finding = Finding::of_reason(bench.failure.clone(), &bench.reason);
+    if let Ok(run) = FailingRun::record(&case) {
+        label(&mut scenario, &run.slice(&bench.failure, &all), release);
+        let reruns = Reruns::unlimited(Case::budget(run.result().events));
+        finding.scenario_causes = by_design(&run, &bench.failure, reruns);
     }
     // A shrinker that was stopped early can leave waits that time out, which would end a run of the file.
     if verdict(&scenario, release, case.seed).is_none() {
@@ -50,7 +57,7 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
             *step = Step::MayMiss(Box::new(step.clone()));
         }
     }
-    words(&mut scenario, &bench.failure, &bench.reason, release);
+    words(&mut scenario, &finding, &bench.reason, release);
     let mut scenario = written_down(&scenario, release, bench.executor);
     let verdicts = verdicts(&scenario, release, bench.executor);
     scenario.verdicts = Table(verdicts);
@@ -68,6 +75,7 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
         case,
         failure: bench.failure.clone(),
         reason: bench.reason.clone(),
+        scenario_causes: finding.scenario_causes,
         tries: bench.tries,
         saved: bench.saved(),
         seeds,
@@ -156,9 +164,9 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
 
 /// Fills in the title, description, `lesson` and `read` fields of a shrunk scenario. `lesson` explains the Kafka
 /// behaviour that causes the failure. `read` lists references such as KIPs and Jira issues.
-fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: Release) {
+fn words(scenario: &mut Scenario, finding: &Finding, reason: &Reason, release: Release) {
     let release_name = name_of(release);
-    scenario.title = match failure {
+    scenario.title = match &finding.failure {
         Failure::Violates(name) => {
             let info = PROPERTIES.iter().find(|property| property.name == *name);
             format!(
@@ -173,7 +181,7 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
             setting_or_fault = loss.name()
         ),
     };
-    scenario.about = sentences(failure, reason, &release_name);
+    scenario.about = sentences(finding, release);
     scenario.read = Vec::new();
     let changes = reason.changes();
     for change in changes {

@@ -12,13 +12,14 @@ use super::missed_tombstone::has_compacted_topic;
 use crate::scenarios::condition::Condition;
 use crate::scenarios::eras::Override;
 use crate::scenarios::file::{Scenario, Verdict};
+use crate::scenarios::given::Given;
 use crate::scenarios::parse::Parsed;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, Going, Gone, Keep, Onlooker, Passes, go, go_until_recovered};
 use crate::scenarios::settings::remove_ignored;
 use crate::scenarios::source::{Positions, Source};
 use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::validate::{ValidScenario, validate};
+use crate::scenarios::validate::{ValidScenario, validate_with};
 use crate::scenarios::words::Table;
 use kafka::era::{Era, Release};
 use std::sync::Arc;
@@ -77,15 +78,31 @@ impl Case {
         Case { seed, ..self.clone() }
     }
 
+    /// Returns a copy of the test case with the settings that `--set` would give it.
+    ///
+    /// # Errors
+    /// If the scenario is not valid with these settings.
+    pub(super) fn with_settings(&self, settings: &[Given]) -> Result<Case, Problem> {
+        let ready = self.ready_with(settings)?;
+        let mut plan = ready.scenario().clone();
+        // `--set` changes the clients only in the validated names, which also have the clients that steps create.
+        plan.cluster.clients = Table(ready.names.clients.into_iter().map(|it| (it.name, it.spec)).collect());
+        Ok(Case { plan, ..self.clone() })
+    }
+
     /// Validates the test case.
     ///
     /// # Errors
     /// If the scenario is not valid with the release and the rule overrides of the test case.
     pub fn ready(&self) -> Result<ValidScenario, Problem> {
+        self.ready_with(&[])
+    }
+
+    fn ready_with(&self, settings: &[Given]) -> Result<ValidScenario, Problem> {
         let source = Source::of("plan", "");
         let positions = Arc::new(Positions::of(""));
         let parsed = Parsed { scenario: Arc::new(self.plan.clone()), source, positions };
-        validate(parsed, Some(&Era::of(self.release)), &self.rules)
+        validate_with(parsed, Some(&Era::of(self.release)), &self.rules, settings)
     }
 
     /// Runs the test case from the start. Returns `None` if the case is invalid.

@@ -16,6 +16,7 @@ use super::failure::strongest_first;
 use super::fixing_changes::{Cause, FixingChanges};
 use super::scope::Scope;
 use super::search::{Judge, Search};
+use crate::observers::checkers::Violation;
 use kafka::collections::SharedSort;
 use std::fmt;
 
@@ -134,21 +135,25 @@ fn consequences(
 ) -> (Vec<&'static str>, Vec<&'static str>) {
     let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();
     let violations = run.map(|run| run.result.violations).unwrap_or_default();
+    gone.into_iter().partition(|name| can_follow(name, strongest, fix, &violations))
+}
+
+/// Returns whether the failure `name` can be a consequence of the failure `first`, which `fix` prevents. `violations`
+/// are those of the failing run.
+pub(super) fn can_follow(name: &str, first: &str, fix: &FixingChanges, violations: &[Violation]) -> bool {
     let partitions = |name: &str| -> Vec<_> {
         violations.iter().filter(|own| own.property == name).map(|own| own.partition).collect()
     };
-    let affected = partitions(strongest);
+    let affected = partitions(first);
     let rules = fix.rules.iter().map(|change| change.subject());
     let subjects: Vec<_> = rules.chain(fix.known.iter().map(|known| known.subject)).collect();
-    gone.into_iter().partition(|name| {
-        let can_follow =
-            subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));
-        // One failure can be a consequence of another only if both are in the same partition. The exception is a
-        // failure of the metadata quorum, which can affect any partition.
-        let is_affected = Scope::of(strongest) == Scope::Quorum
-            || partitions(name).iter().any(|partition| affected.contains(partition));
-        can_follow && is_affected
-    })
+    let depends_on_fix =
+        subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));
+    // One failure can be a consequence of another only if both are in the same partition. The exception is a failure
+    // of the metadata quorum, which can affect any partition.
+    let is_affected = Scope::of(first) == Scope::Quorum
+        || partitions(name).iter().any(|partition| affected.contains(partition));
+    depends_on_fix && is_affected
 }
 
 #[cfg(test)]

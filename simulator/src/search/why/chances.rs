@@ -9,8 +9,10 @@
 use super::case::{Case, era_of};
 use super::executor::Executor;
 use super::failure::Failure;
+use super::rerun::{Reruns, ViolationWatch};
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{Budget, Fork, Going, Keep, go};
+use crate::scenarios::run::{Fork, Going, Keep, go};
+use crate::simulation::World;
 use kafka::time::Time;
 
 /// An estimate of how likely a run is to fail if it continues from a given simulated time.
@@ -39,56 +41,102 @@ impl Chance {
     }
 }
 
-/// Estimates the probability of `failure` at several points of the run. `moments` is the approximate number of points.
-/// From each point, the run is continued `futures` times with other seeds.
+/// The number of reruns that an estimate makes.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Sampling {
+    /// The approximate number of points in time.
+    pub moments: u64,
+    /// The number of reruns from each point.
+    pub futures: u32,
+}
+
+impl Sampling {
+    const FULL: Sampling = Sampling { moments: 72, futures: 12 };
+    const LEAST: Sampling = Sampling { moments: 12, futures: 4 };
+    /// The number of events that the reruns of a chart should not exceed together. It takes a few seconds.
+    const EVENTS: u64 = 2_000_000;
+
+    /// Returns the sampling for a run of so many events, with the numbers that the user has chosen. A long run gets
+    /// fewer points, and then fewer reruns from each.
+    pub(super) fn for_run(events: u64, moments: Option<u64>, futures: Option<u32>) -> Sampling {
+        // An average rerun starts in the middle of the run.
+        let reruns = 2 * Sampling::EVENTS / events.max(1);
+        let fitting_moments = reruns / u64::from(Sampling::FULL.futures);
+        let fitting_futures = (reruns / Sampling::LEAST.moments) as u32;
+        Sampling {
+            moments: moments
+                .unwrap_or(fitting_moments.clamp(Sampling::LEAST.moments, Sampling::FULL.moments)),
+            futures: futures
+                .unwrap_or(fitting_futures.clamp(Sampling::LEAST.futures, Sampling::FULL.futures)),
+        }
+    }
+}
+
+/// Estimates the probability of `failure` at several points of the run. If the time is used up, all points have the
+/// same, smaller number of reruns, or there are no points.
 ///
 /// # Errors
 /// If the case is invalid.
 pub fn chances<C: Executor>(
     case: &Case,
     failure: &Failure,
-    budget: Budget,
-    (moments, futures): (u64, u32),
+    Reruns { budget, limit }: Reruns<'_>,
+    sampling: Sampling,
     executor: &C,
 ) -> Result<Vec<Chance>, Problem> {
     let ready = case.ready()?;
-    let first = go(
-        &ready,
-        era_of(&ready),
-        case.seed,
-        Going { forgiving: true, budget, keep: Keep::Steps, ..Going::default() },
-    );
+    if sampling.futures == 0 {
+        return Ok(Vec::new());
+    }
+    let with_forks = |keep: Keep| {
+        let onlooker = &mut |_: &World| !limit.is_reached();
+        let going = Going { forgiving: true, budget, keep, onlooker: Some(onlooker), ..Going::default() };
+        go(&ready, era_of(&ready), case.seed, going)
+    };
+    let first = with_forks(Keep::Steps);
     // Estimate the probability of the failure only for points after cluster startup, because the printed report omits
     // the events of the startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
-    let events_after_start = first.result.events - from;
-    let every = (events_after_start / moments.max(1)).max(1);
-    let going = Going { forgiving: true, budget, keep: Keep::Events(every), ..Going::default() };
-    let forks = go(&ready, era_of(&ready), case.seed, going).forks;
-    let forks: Vec<Fork> = forks.into_iter().filter(|fork| fork.world.events() >= from).collect();
-    let fails = |index: usize| {
-        let (fork, future) = (&forks[index / futures as usize], index as u64 % u64::from(futures));
+    let every = ((first.result.events - from) / sampling.moments.max(1)).max(1);
+    let mut forks: Vec<Fork> = with_forks(Keep::Events(every)).forks;
+    forks.retain(|fork| fork.world.events() >= from);
+    let fails = |fork: &Fork, seed: u64| {
+        if limit.is_reached() {
+            return false;
+        }
+        let mut watch = ViolationWatch::of(failure);
+        let onlooker = &mut |world: &World| !watch.sees_it(world) && !limit.is_reached();
         let going = Going {
             forgiving: true,
             budget,
             from: Some(fork),
-            // Give each rerun its own seed, so that it gets different network latencies. The seeds start at 1, because
-            // seed 0 disables network jitter.
-            reseed: Some(1 + future),
+            reseed: Some(seed),
+            onlooker: Some(onlooker),
             ..Going::default()
         };
         failure.is_in(&go(&ready, era_of(&ready), case.seed, going).result)
     };
-    let failed = executor.all(forks.len() * futures as usize, &fails);
-    let count = |of: &[bool]| of.iter().filter(|failed| **failed).count() as u32;
-    let chance = |(fork, of): (&Fork, &[bool])| Chance {
+    let without_reruns = |fork: &Fork| Chance {
         at: fork.world.now(),
         events: fork.world.events(),
         step: fork.step,
-        failed: count(of),
-        futures,
+        failed: 0,
+        futures: 0,
     };
-    Ok(forks.iter().zip(failed.chunks(futures.max(1) as usize)).map(chance).collect())
+    let mut chances = Vec::from_iter(forks.iter().map(without_reruns));
+    // The seeds start at 1, because seed 0 disables network jitter.
+    for seed in 1..=u64::from(sampling.futures) {
+        let failed = executor.all(forks.len(), &|index| fails(&forks[index], seed));
+        if limit.is_reached() {
+            break;
+        }
+        for (chance, has_failed) in chances.iter_mut().zip(failed) {
+            chance.failed += u32::from(has_failed);
+            chance.futures += 1;
+        }
+    }
+    chances.retain(|chance| chance.futures > 0);
+    Ok(chances)
 }
 
 /// Finds the moment in a failing run at which the estimated probability of the failure rises most. `chances` has one
@@ -106,6 +154,16 @@ pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_run_gets_fewer_reruns_unless_the_user_has_chosen_them() {
+        assert_eq!(Sampling::for_run(1_000, None, None), Sampling::FULL);
+        assert_eq!(Sampling::for_run(10_000_000, None, None), Sampling::LEAST);
+        assert_eq!(
+            Sampling::for_run(10_000_000, Some(200), Some(50)),
+            Sampling { moments: 200, futures: 50 }
+        );
+    }
 
     #[test]
     fn the_jump_is_where_it_rises_most() {

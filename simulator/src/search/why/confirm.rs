@@ -91,7 +91,7 @@ pub(super) struct Variation {
 }
 
 /// The evidence that a candidate fix prevents a test case's failure, from comparing reruns with and without the fix.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Support {
     /// The simulated time at which a candidate fix first has an effect. Up to this time, the failing run and its rerun
     /// with the fix are identical.
@@ -101,6 +101,10 @@ pub struct Support {
     pub pairs: usize,
     /// The number of reruns that reproduced the test case's failure when the candidate fix was not applied.
     pub without_fix: usize,
+    /// How many of the pairs had more jitter than the scenario's network.
+    pub jittered_pairs: usize,
+    /// How many of the reruns in `without_fix` had more jitter.
+    pub jittered_without_fix: usize,
     /// The number of reruns with the candidate fix in which the failure still occurred.
     pub with_fix: usize,
     /// The evidence that known Kafka bugs were triggered in the failing run. There is one sentence for each bug that
@@ -158,17 +162,36 @@ impl Search<'_> {
             && matches!(fix.known[..], [known] if known.evidence.explains(self.left[0])
                 || known.evidence == Evidence::Decision && common.len() == self.schedule.len());
         if is_direct_effect && self.trusts_recognition {
-            return Some(Support { same_until, pairs: 0, without_fix: 0, with_fix: 0, evidence });
+            return Some(Support { same_until, evidence, ..Support::default() });
         }
+        Some(Support { evidence, ..self.compare(&fixed, &common, is_direct_effect, all_fixes)? })
+    }
+
+    /// Returns whether reruns under different timing confirm that a changed scenario does not have the failure.
+    pub(super) fn confirms(&self, changed: &Case) -> bool {
+        self.compare(changed, &self.common_schedule(changed), false, &|| None).is_some()
+    }
+
+    /// Reruns the failing test case and `fixed` in pairs, until the counts of their failures confirm or refute the fix.
+    /// `common` is the result of [`Search::common_schedule`].
+    fn compare(
+        &self,
+        fixed: &Case,
+        common: &Schedule,
+        is_direct_effect: bool,
+        all_fixes: &dyn Fn() -> Option<Case>,
+    ) -> Option<Support> {
+        let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
         let earlier = common.partition_point(|(at, _)| *at + LEAD <= same_until);
         let pair = Pair {
-            cases: [self.base, &fixed],
-            at_decision: self.forks(&fixed, &common),
-            before_decision: self.forks(&fixed, &common[..earlier]),
+            cases: [self.base, fixed],
+            at_decision: self.forks(fixed, common),
+            before_decision: self.forks(fixed, &common[..earlier]),
         };
         let (mut without_fix, mut with_fix): (Vec<Timing>, Vec<Timing>) = (Vec::new(), Vec::new());
         let count = |failures: &[Timing], timing| failures.iter().filter(|own| **own == timing).count();
-        let (mut pairs, mut untried) = (0, Vec::new());
+        let mut pairs: Vec<Timing> = Vec::new();
+        let mut untried = Vec::new();
         for round in 0..MOST_ROUNDS {
             for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
                 // A candidate fix is tested in rounds of reruns with changed timing. The first rounds try every kind of
@@ -192,7 +215,7 @@ impl Search<'_> {
             if rounds < LEAST_ROUNDS || without_fix.len() < needed(&with_fix) {
                 continue;
             }
-            if pairs == 0 && pair.at_decision.is_none() && without_fix.contains(&Timing::Delays) {
+            if pairs.is_empty() && pair.at_decision.is_none() && without_fix.contains(&Timing::Delays) {
                 for round in rounds..LEAST_DELAYS {
                     let variation =
                         Variation { timing: Timing::Delays, round: MOST_ROUNDS + round, after: None };
@@ -201,7 +224,7 @@ impl Search<'_> {
                 }
             }
             for variation in untried.drain(..) {
-                pairs += 1;
+                pairs.push(variation.timing);
                 if !self.recurs(&pair, WITH_FIX, variation) {
                     continue;
                 }
@@ -214,11 +237,18 @@ impl Search<'_> {
             let is_rare_with_fix =
                 |timing: &Timing| 2 * count(&with_fix, *timing) <= count(&without_fix, *timing);
             if without_fix.len() >= needed(&with_fix) && with_fix.iter().all(is_rare_with_fix) {
-                if pair.at_decision.is_none() && self.recurs_with_late_metadata(&fixed, all_fixes) {
+                if pair.at_decision.is_none() && self.recurs_with_late_metadata(fixed, all_fixes) {
                     return None;
                 }
-                let (without_fix, with_fix) = (without_fix.len(), with_fix.len());
-                return Some(Support { same_until, pairs, without_fix, with_fix, evidence });
+                return Some(Support {
+                    same_until,
+                    pairs: pairs.len(),
+                    without_fix: without_fix.len(),
+                    jittered_pairs: count(&pairs, Timing::Delays),
+                    jittered_without_fix: count(&without_fix, Timing::Delays),
+                    with_fix: with_fix.len(),
+                    evidence: Vec::new(),
+                });
             }
         }
         None

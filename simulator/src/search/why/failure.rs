@@ -8,7 +8,7 @@
 //! replica then becomes the leader, and the record's last copy is removed. These violations count as one failure, which
 //! is named after the most severe violation.
 
-use crate::observers::checkers::{PROPERTIES, PropertyKind};
+use crate::observers::checkers::{PROPERTIES, PropertyKind, Violation};
 use crate::scenarios::file::DeclaredLoss;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, RunResult};
@@ -103,6 +103,32 @@ impl Failure {
         all
     }
 
+    /// Returns the failure of a run that is to be explained or shrunk: `asked`, or else the most severe one.
+    ///
+    /// # Errors
+    /// If the run does not have the failure in `asked`, or has none.
+    pub(crate) fn chosen(result: &RunResult, asked: Option<&Failure>) -> Result<Failure, Problem> {
+        let all = Failure::all(result);
+        match asked {
+            Some(asked) if asked.is_in(result) => Ok(asked.clone()),
+            Some(asked) => {
+                let names: Vec<&str> = all.iter().map(Failure::name).collect();
+                let help = if names.is_empty() {
+                    "no property is violated and no record is lost".to_owned()
+                } else {
+                    format!("the run's failures are: {}", names.join(", "))
+                };
+                Err(Problem::new(format!("this run does not have the failure {asked}")).help(help))
+            }
+            None => all.first().cloned().ok_or_else(|| does_not_fail(result)),
+        }
+    }
+
+    /// Returns the first violation of this failure's property in a run.
+    pub(super) fn first_violation<'a>(&self, result: &'a RunResult) -> Option<&'a Violation> {
+        result.violations.iter().find(|violation| *self == Failure::Violates(violation.property))
+    }
+
     /// Returns whether the failure is the violation of a liveness property.
     pub fn is_of_liveness(&self) -> bool {
         let Failure::Violates(name) = self else { return false };
@@ -138,16 +164,16 @@ impl Failure {
 
     /// Returns the batch that this failure is about, if it is about a batch that was removed or lost.
     pub fn about(&self, result: &RunResult) -> Option<(kafka::ids::TopicPartition, BatchInfo)> {
-        let of_audit = || {
-            let mut lost = result.audit.losses();
+        let first_lost = |is_wanted: &dyn Fn(Option<&str>) -> bool| {
+            let mut lost = result.audit.losses().filter(|(_, allowed_by)| is_wanted(*allowed_by));
             lost.find_map(|(record, _)| Some((record.partition, record.batch?)))
         };
         match self {
-            Failure::Loses(_) => of_audit(),
+            Failure::Loses(loss) => first_lost(&|allowed_by| allowed_by == Some(loss.name())),
             // The offset of a liveness violation is a placeholder, or the position at which progress stopped.
             Failure::Violates(_) if self.is_of_liveness() => None,
-            Failure::Violates(property) => {
-                let violation = result.violations.iter().find(|violation| violation.property == *property)?;
+            Failure::Violates(_) => {
+                let violation = self.first_violation(result)?;
                 let committed_log = result.world.checks.history.get(violation.partition)?;
                 let covers = |batch: &BatchInfo| {
                     batch.base_offset <= violation.offset && violation.offset <= batch.last_offset
@@ -155,7 +181,7 @@ impl Failure {
                 let dropped =
                     committed_log.drops.iter().find(|drop| covers(&drop.batch) && drop.at <= violation.at);
                 let dropped = dropped.map(|drop| (violation.partition, drop.batch));
-                dropped.or_else(|| of_audit().filter(|(_, batch)| covers(batch)))
+                dropped.or_else(|| first_lost(&|_| true).filter(|(_, batch)| covers(batch)))
             }
         }
     }
@@ -174,6 +200,27 @@ impl fmt::Display for Failure {
             }
         }
     }
+}
+
+/// Returns the names of a run's failures.
+pub(crate) fn names_of(result: &RunResult) -> Vec<&'static str> {
+    let ends = result.unmet.is_none();
+    Failure::all(result).iter().map(Failure::name).chain((!ends).then_some(NEVER_ENDS)).collect()
+}
+
+/// Returns the error for a run without a failure, with a hint how to get one.
+fn does_not_fail(result: &RunResult) -> Problem {
+    let help = if let Some(unmet) = &result.unmet {
+        format!("the run stopped before the end of the scenario: {}", unmet.what)
+    } else if let Some(stall) = result.experience().stalls_in_words().first() {
+        format!(
+            "{stall}. To treat a group without progress as a failure, add `\"also_check\": \
+             [\"consumer-progress\"]` to the file"
+        )
+    } else {
+        "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`)".to_owned()
+    };
+    Problem::new("this run does not fail: no property is violated and no record is lost").help(help)
 }
 
 /// Returns a key that sorts failures by severity: lost records first, then other guarantees to users, then internal

@@ -103,6 +103,11 @@ impl FixingChanges {
         Some(case)
     }
 
+    /// Returns the release that the fix upgrades to, if none of its rules explains why that helps.
+    pub(crate) fn unidentified_release(&self) -> Option<Release> {
+        self.release.filter(|_| self.rules.is_empty())
+    }
+
     /// Returns the causes of failure that this fix removes, sorted. Each cause is one of:
     ///
     /// - a behaviour that a later Kafka release changes;
@@ -110,9 +115,7 @@ impl FixingChanges {
     /// - an unidentified difference between this release and a later one.
     pub fn causes(&self) -> Vec<Cause> {
         let mut causes: Vec<Cause> = self.rules.iter().cloned().map(Cause::Rule).collect();
-        if let (Some(release), true) = (self.release, self.rules.is_empty()) {
-            causes.push(Cause::Release(release));
-        }
+        causes.extend(self.unidentified_release().map(Cause::Release));
         causes.extend(self.known.iter().map(|known| Cause::Known(known.name)));
         causes.shared_sort();
         causes

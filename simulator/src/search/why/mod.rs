@@ -10,35 +10,45 @@
 //!    accepted as the cause only if the run shows evidence of it (`evidence`).
 //! 4. [`causes`]: searches for the cause of every failure of a randomly generated test case. [`only_known`] checks
 //!    whether all of those causes are known Kafka bugs.
-//! 5. [`mod@slice`]: selects the events that led to the failure, by following their causes backwards from the
-//!    violation.
-//! 6. [`variations`]: checks whether the test case still fails with each behaviour change of a later release, and
+//! 5. [`scenario_causes`]: finds the causes that are no flaw of Kafka, such as a setting or a default. [`finding`]
+//!    combines both kinds of cause, for every failure of a run.
+//! 6. [`deciding_event`] finds the event that decided a failure. [`mod@slice`] selects the events that led to it, by
+//!    following their causes backwards from the violation.
+//! 7. [`variations`]: checks whether the test case still fails with each behaviour change of a later release, and
 //!    without each step.
-//! 7. [`chances`]: estimates the probability of the failure at each point of the run. A jump in the probability shows
+//! 8. [`chances`]: estimates the probability of the failure at each point of the run. A jump in the probability shows
 //!    where the failure became likely.
-//! 8. [`report`]: formats the results as text and as JSON.
+//! 9. [`analysis`] does all this for `trial why` within a [`limit`], and [`report`] formats the results.
 
+pub mod analysis;
 pub mod case;
 pub mod causes;
 pub mod chances;
 pub mod change;
 mod confirm;
+pub mod deciding_event;
 mod deleted_producer_state;
 mod evidence;
 pub mod executor;
 pub mod explain;
+pub mod failing_run;
 pub mod failure;
+pub mod finding;
 pub mod fixing_changes;
 pub mod known;
+pub mod limit;
 mod missed_epoch_start;
 mod missed_tombstone;
 pub mod only_known;
 mod prevention;
 mod related;
 pub mod report;
+pub mod rerun;
+pub mod scenario_causes;
 pub mod scope;
 pub mod search;
 pub mod slice;
+pub mod step_words;
 pub mod variations;
 
 pub use confirm::Support;

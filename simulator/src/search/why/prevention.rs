@@ -281,3 +281,13 @@ pub(super) fn replace_steps(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<S
     }
     all
 }
+
+/// Returns all steps, with those nested in a `when` step in place of it.
+pub(super) fn all_steps(steps: &[Step]) -> Vec<Step> {
+    let mut all = Vec::new();
+    replace_steps(steps, &mut |step| {
+        all.push(step.clone());
+        Vec::new()
+    });
+    all
+}

@@ -6,13 +6,13 @@
 //! same partition or consumer group as the violation.
 
 use super::scope::Scope;
-use crate::observers::checkers::Violation;
 use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
 use kafka::command::TransactionCall;
 use kafka::ids::TopicPartition;
 use kafka::note::value::Value;
+use kafka::time::Time;
 use kafka::transaction::records::TransactionState;
 
 /// The kinds of recorded events that show the leader, the ISR and the high watermark of a partition.
@@ -37,16 +37,20 @@ const OF_GROUP: &[&str] =
 /// The explanation of a failure includes at most this many events per subject, such as a partition or a group.
 const MOST: usize = 5;
 
-/// Selects the events that led up to `violation`, such as leader changes. Returns their indexes in `entries`, the run's
-/// event log.
+/// Selects the events that led up to a failure in `partition` at the time `at`, such as leader changes. `failure` is
+/// the name of the property or the kind of loss. Returns their indexes in `entries`, the run's event log.
 ///
-/// If the violation is about a transactional record, `record` is the index of the event that appended that record.
-pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
-    let partition = violation.partition;
+/// If the failure is about a transactional record, `record` is the index of the event that appended that record.
+pub(super) fn related(
+    entries: &[Entry],
+    failure: &str,
+    partition: TopicPartition,
+    at: Time,
+    record: Option<usize>,
+) -> Vec<usize> {
     let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {
-        let wanted = |line: &Line| {
-            line.zoom == Zoom::Story && line.at <= violation.at && line.facts.iter().any(is_wanted)
-        };
+        let wanted =
+            |line: &Line| line.zoom == Zoom::Story && line.at <= at && line.facts.iter().any(is_wanted);
         (0..entries.len())
             .filter(|place| matches!(&entries[*place], Entry::Line(line) if wanted(line)))
             .collect()
@@ -61,13 +65,11 @@ pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<u
         let (before, after) = all.split_at(all.partition_point(|place| *place < record));
         [last(before, 3), after.iter().copied().take(MOST).collect()].concat()
     };
-    match Scope::of(violation.property) {
+    match Scope::of(failure) {
         Scope::Quorum => of_kinds(OF_QUORUM),
         Scope::Groups => of_kinds(OF_GROUP),
-        Scope::Everything if matches!(violation.property, "consumer-progress" | "at-least-once") => {
-            of_kinds(OF_GROUP)
-        }
-        Scope::Transactions if violation.property == "exactly-one-result" => {
+        Scope::Everything if matches!(failure, "consumer-progress" | "at-least-once") => of_kinds(OF_GROUP),
+        Scope::Transactions if failure == "exactly-one-result" => {
             [of_transaction(), of_kinds(OF_GROUP)].concat()
         }
         Scope::Transactions => of_transaction(),

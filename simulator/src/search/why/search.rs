@@ -23,6 +23,7 @@ use super::evidence::Evidence;
 use super::failure::{BUDGET, NEVER_ENDS};
 use super::fixing_changes::FixingChanges;
 use super::known::{KNOWN, Known};
+use super::limit::Limit;
 use super::scope::Scope;
 use crate::observers::checkers::{PROPERTIES, Violation};
 use crate::scenarios::run::{Budget, Fork, Going, Gone, Onlooker, RunResult};
@@ -92,6 +93,8 @@ pub struct Search<'a> {
     /// The number of events that reruns may still simulate. At 0 all further reruns are skipped, so the result of the
     /// search must be discarded.
     pub(super) events_left: Cell<u64>,
+    /// The processor time for reruns. Once it is used up, the result of the search must be discarded too.
+    limit: Limit<'a>,
     /// The evidence that the failing run has for each known flaw that has been looked for.
     evidence: RefCell<BTreeMap<&'static str, Option<Option<String>>>>,
     /// Whether a cause that the failing run itself shows is accepted without reruns under other timing.
@@ -118,6 +121,11 @@ impl<'a> Search<'a> {
             search.ends_early && search.violation.is_none() && PROPERTIES.iter().any(|it| it.name == left[0]);
         let search = if is_late { Search::new(base, left, judge, BUDGET) } else { search };
         Search { trusts_recognition: true, ..search }
+    }
+
+    /// Returns the search with a limit on its processor time.
+    pub(super) fn within(self, limit: Limit<'a>) -> Search<'a> {
+        Search { limit, ..self }
     }
 
     fn prepare(
@@ -155,6 +163,7 @@ impl<'a> Search<'a> {
             recurrences: RefCell::default(),
             tested: RefCell::default(),
             events_left: Cell::new(u64::MAX),
+            limit: Limit::NONE,
             evidence: RefCell::default(),
             trusts_recognition: false,
             ends_early,
@@ -195,15 +204,16 @@ impl<'a> Search<'a> {
             && !(self.judge)(result).iter().any(|name| failures.contains(name))
     }
 
-    /// Runs a test case, and counts its events. Returns `None` if the case is invalid or no events are left.
+    /// Runs a test case, and counts its events. Returns `None` if the case is invalid or a limit has been reached.
     pub(super) fn rerun(&self, case: &Case, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
-        let left = Some(self.events_left.get()).filter(|left| *left > 0)?;
+        let left = Some(self.events_left.get()).filter(|left| *left > 0 && !self.limit.is_reached())?;
+        let onlooker = &mut |world: &World| onlooker(world) && !self.limit.is_reached();
         let before = going.from.map_or(0, |fork| fork.world.events());
         let passes = |result: &RunResult| self.passes(result, &self.left[..1]);
         let gone =
             case.go(Going { budget: self.budget, ..going }, onlooker, self.ends_early.then_some(&passes))?;
         self.events_left.set(left.saturating_sub(gone.result.world.events() - before));
-        Some(gone)
+        (!self.limit.is_reached()).then_some(gone)
     }
 
     /// Reruns a variant (`case`) of the failing scenario, and returns the names of the rerun's failures. `from`
@@ -275,6 +285,9 @@ impl<'a> Search<'a> {
 
     /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]).
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
+        if self.limit.is_reached() {
+            return None;
+        }
         let find = || known.evidence_in(self.base, self.violation.as_ref(), self.budget);
         self.evidence.borrow_mut().entry(known.name).or_insert_with(find).clone()
     }
@@ -308,12 +321,31 @@ impl<'a> Search<'a> {
             only_partition: self.violation.as_ref().map(|violation| violation.partition),
             events_left: self.events_left.clone(),
             trusts_recognition: self.trusts_recognition,
+            limit: self.limit,
             ..Search::prepare(self.base, self.left, self.judge, self.budget, self.ends_early)
         };
         let is_confirmed = search.is_confirmed(fix);
         self.events_left.set(search.events_left.get());
         self.tested.borrow_mut().extend(search.tested.take());
         is_confirmed
+    }
+
+    /// Returns whether the failure is gone with the rules of the newest release, or without one of the known flaws that
+    /// usually cause it. This takes a few reruns, whereas [`Search::fix`] may take hundreds to find nothing.
+    pub(super) fn has_likely_fix(&self) -> bool {
+        let newest = up_to_date(self.base, &later(self.base));
+        let usual = KNOWN.iter().filter(|known| known.violates.contains(&self.left[0]));
+        let mut fixes = usual.map(|known| FixingChanges { known: vec![known], ..FixingChanges::default() });
+        !newest.is_empty() && self.holds(&FixingChanges::rules(&newest)) || fixes.any(|fix| self.holds(&fix))
+    }
+
+    /// Finds one change of a later release with which no rerun fails. [`Search::fix`] may prefer a known flaw to it.
+    pub(super) fn released_fix(&self) -> Option<Change> {
+        let mut changes = up_to_date(self.base, &later(self.base));
+        changes.retain(|change| Scope::of(self.left[0]).depends_on(change.subject()));
+        let never_fails =
+            |fix: &FixingChanges| self.support(fix).is_some_and(|support| support.with_fix == 0);
+        self.alone(&changes, &|fix| fix).into_iter().take(MOST_TESTED).find(never_fails)?.rules.pop()
     }
 
     /// Searches for the cause of a run's failure. Returns the changes to Kafka's behaviour with which the run no longer

@@ -10,12 +10,15 @@
 //!    at the default level of detail (`story`) are included;
 //! 4. the injected faults and operator actions without which the run does not fail ([`super::variations`]);
 //! 5. the last state changes of the affected partition, KRaft quorum, consumer group or transaction (`related`);
-//! 6. for a transactional record, its append and the transaction markers before and after it.
+//! 6. for a transactional record, its append and the transaction markers before and after it;
+//! 7. the event that decided the failure ([`super::deciding_event`]).
 //!
 //! Further violations of the same property are only counted, not listed. All other events are left out. If the slice is
 //! still too long, its least informative lines are dropped.
 
-use super::case::{Case, era_of};
+use super::case::Case;
+use super::deciding_event::deciding_event;
+use super::failing_run::FailingRun;
 use super::failure::Failure;
 use super::related::{is_elsewhere, related};
 use super::scope::Scope;
@@ -26,9 +29,8 @@ use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{Going, Gone, Keep, RunResult, go};
+use crate::scenarios::run::{Gone, RunResult};
 use crate::scenarios::step::{Kind, Step};
-use crate::simulation::World;
 use kafka::collections::{Collect, SharedSort};
 use kafka::controller::{PartitionState, ReplicaState};
 use kafka::note::Decided;
@@ -110,32 +112,28 @@ pub struct Slice {
 /// # Errors
 /// If the case is invalid.
 pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result<Slice, Problem> {
-    let ready = case.ready()?;
-    let mut causes = BTreeMap::new();
-    let mut note = |world: &World| {
-        causes.insert(EventId(world.events() - 1), world.cause());
-        true
-    };
-    let going = Going {
-        record: true,
-        forgiving: true,
-        keep: Keep::Steps,
-        onlooker: Some(&mut note),
-        ..Going::default()
-    };
-    let gone = go(&ready, era_of(&ready), case.seed, going);
-    let selected = slice_lines(&gone, failure, &causes, &case.plan.steps, needed);
-    let is_it = |violation: &&Violation| *failure == Failure::Violates(violation.property);
-    let report = match gone.result.violations.iter().find(is_it) {
-        Some(violation) => violation.report.clone(),
-        None => gone.result.audit.losses().take(1).filter_map(|(record, _)| how_lost(record)).collect(),
-    };
-    Ok(Slice {
-        told: selected,
-        entries: gone.forks.iter().map(|fork| fork.world.recorder.entries().len()).collect(),
-        record: record(&gone.result, failure),
-        report,
-    })
+    Ok(FailingRun::record(case)?.slice(failure, needed))
+}
+
+impl FailingRun<'_> {
+    /// Finds the events that led to a failure of this run, as [`slice`] does.
+    pub(crate) fn slice(&self, failure: &Failure, needed: &BTreeSet<usize>) -> Slice {
+        let result = self.result();
+        let report = match failure.first_violation(result) {
+            Some(violation) => violation.report.clone(),
+            None => {
+                let mut losses = result.audit.losses();
+                let first = losses.find(|(_, allowed_by)| *allowed_by == Some(failure.name()));
+                Vec::from_iter(first.and_then(|(record, _)| how_lost(record)))
+            }
+        };
+        Slice {
+            told: slice_lines(&self.gone, failure, &self.causes, &self.case.plan.steps, needed),
+            entries: self.gone.forks.iter().map(|fork| fork.world.recorder.entries().len()).collect(),
+            record: record(result, failure),
+            report,
+        }
+    }
 }
 
 /// Describes in a sentence how a record was lost. Returns `None` if it was not lost.
@@ -165,7 +163,8 @@ fn slice_lines(
     steps: &[Step],
     needed: &BTreeSet<usize>,
 ) -> Vec<SliceEvent> {
-    let (mut selected, seen_at) = events(&gone.result, failure, causes);
+    let deciding = deciding_event(&gone.result, failure);
+    let (mut selected, seen_at) = events(&gone.result, failure, causes, deciding);
     let is_reported =
         |step: &Step| is_fault(step) || failure.is_of_liveness() && matches!(step, Step::Produce(_));
     for (index, heading, at) in headings(gone) {
@@ -176,27 +175,28 @@ fn slice_lines(
         }
     }
     selected.shared_sort_by_key(|(index, one)| (one.at, *index));
-    shorten(selected.into_iter().map(|(_, one)| one).collect())
+    shorten(selected.into_iter().map(|(_, one)| one).collect(), deciding)
 }
 
 /// Returns the events that led to a failure, taken from the event log of a finished run. The result does not include
 /// the scenario steps that led to the failure. `slice` returns those too.
 pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<SliceEvent> {
-    let (selected, _) = events(result, failure, causes);
-    shorten(selected.into_iter().map(|(_, one)| one).collect())
+    let deciding = deciding_event(result, failure);
+    let (selected, _) = events(result, failure, causes, deciding);
+    shorten(selected.into_iter().map(|(_, one)| one).collect(), deciding)
 }
 
 /// Returns the events that led to a failure, and the time at which the failure was detected. Each event comes with its
-/// index in the list of all recorded events of the run.
+/// index in the list of all recorded events of the run. `deciding` is the index of the event that decided the failure.
 fn events(
     result: &RunResult,
     failure: &Failure,
     causes: &BTreeMap<EventId, EventId>,
+    deciding: Option<usize>,
 ) -> (Vec<(usize, SliceEvent)>, Time) {
     let entries = result.world.recorder.entries();
     let name = record(result, failure);
-    let violation =
-        result.violations.iter().find(|violation| *failure == Failure::Violates(violation.property));
+    let violation = failure.first_violation(result);
     let seen_at = violation.map_or(result.ended, |violation| violation.at);
     let about = failure.about(result);
     let drops: Vec<(Time, String)> = about
@@ -270,9 +270,20 @@ fn events(
         // Omit the causes if the affected record was removed from a log or appended in a transaction. The events about
         // that record are then enough to explain the failure.
         let is_explained = !drops.is_empty() || in_transaction[1].is_some();
-        for index in related(entries, violation, in_transaction[1]) {
+        for index in
+            related(entries, violation.property, violation.partition, violation.at, in_transaction[1])
+        {
             give(index, Part::Election);
             roots.extend(event_of(&entries[index]).filter(|_| !is_explained));
+        }
+    }
+    if let Some(index) = deciding {
+        give(index, Part::Election);
+        // A permitted loss has no violation, so the changes that led to it are those before the deciding event.
+        if let (None, Some((partition, _)), Entry::Line(line)) = (violation, about, &entries[index]) {
+            for index in related(entries, failure.name(), partition, line.at, None) {
+                give(index, Part::Election);
+            }
         }
     }
     let is_of_another_partition = |line: &Line| {
@@ -346,7 +357,7 @@ pub fn is_routine(line: &Line) -> bool {
 
 /// Returns whether a line of the run's event log reports something that can remove a record from a replica: a
 /// truncation, a power failure or disk damage.
-fn is_removal(line: &Line) -> bool {
+pub(super) fn is_removal(line: &Line) -> bool {
     let drops = |fact: &Kept| fact.kind == "Truncated" && fact.field("from") != fact.field("to");
     line.is_of(&["LostPower", "DiskDamaged"]) || line.facts.iter().any(drops)
 }
@@ -418,17 +429,20 @@ pub fn is_fault(step: &Step) -> bool {
 }
 
 /// Shortens the list of events that led to a failure to [`LONGEST`] lines. If the list has many scenario steps, those
-/// are dropped first. Otherwise the least important lines are dropped, earliest first.
-fn shorten(mut selected: Vec<SliceEvent>) -> Vec<SliceEvent> {
+/// are dropped first. Otherwise the least important lines are dropped, earliest first. The entry `deciding` stays.
+fn shorten(mut selected: Vec<SliceEvent>, deciding: Option<usize>) -> Vec<SliceEvent> {
     selected.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
     while selected.len() > LONGEST {
-        let least = match selected.iter().filter(|one| one.part == Part::Step).count() > MOST_STEPS {
-            true => Part::Step,
-            false => selected.iter().map(|one| one.part).max().expect("the list of events is not empty"),
+        let may_go = |one: &SliceEvent| Some(one.entry) != deciding;
+        let least = if selected.iter().filter(|one| one.part == Part::Step).count() > MOST_STEPS {
+            Part::Step
+        } else {
+            let parts = selected.iter().filter(|one| may_go(one)).map(|one| one.part);
+            parts.max().expect("the list of events is not empty")
         };
         let place = selected
             .iter()
-            .position(|one| one.part == least)
+            .position(|one| one.part == least && may_go(one))
             .expect("the list has a line of the lowest importance");
         selected.remove(place);
     }

@@ -3,14 +3,14 @@
 //! First, the test case is rerun once with each behaviour change of a later Kafka release, in release order. Then it is
 //! rerun once without each step of the scenario. Steps that only let time pass are never removed, because the following
 //! steps would then just run too early. Last, it is rerun without the cluster's `machines`, and without its
-//! `application`.
+//! `application`. The results leave out the reruns for which no time was left.
 
 use super::case::Case;
 use super::change::{Change, later};
 use super::executor::Executor;
 use super::failure::Failure;
+use super::rerun::{Outcome, Reruns};
 use crate::scenarios::edit::without;
-use crate::scenarios::run::Budget;
 use crate::scenarios::step::{Kind, Step};
 use kafka::collections::Collect;
 use std::collections::BTreeSet;
@@ -33,43 +33,56 @@ pub struct Spared {
     pub step: Step,
     /// Whether the test case still fails, or `None` if it cannot be run without the step.
     pub breaks: Option<bool>,
+    /// The other failures of the rerun, if it does not have this one and they are known.
+    pub remaining: Option<Vec<Failure>>,
 }
 
 /// Reruns the test case once for each behaviour that a later Kafka release changes, with only that change applied.
-pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, executor: &C) -> Vec<Ruled> {
+pub fn rules<C: Executor>(case: &Case, failure: &Failure, reruns: Reruns<'_>, executor: &C) -> Vec<Ruled> {
     let changes = later(case);
-    let breaks = executor
-        .all(changes.len(), &|index| case.with(&[changes[index].as_override()]).fails(failure, budget));
-    changes.into_iter().zip(breaks).map(|(change, breaks)| Ruled { change, breaks }).collect()
+    let rerun = |index: usize| {
+        let change = changes[index].clone();
+        let outcome = reruns.outcome(&case.with(&[change.as_override()]), failure)?;
+        Some(Ruled { change, breaks: outcome.breaks() })
+    };
+    executor.all(changes.len(), &rerun).into_iter().flatten().collect()
 }
 
 /// Reruns the test case once for each step, with that step removed. Steps that only let time pass are never removed.
-pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, executor: &C) -> Vec<Spared> {
-    let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
-    let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
-    let breaks =
-        executor.all(left_out.len(), &|place| without_step(case, left_out[place].0).fails(failure, budget));
-    let spared = left_out.into_iter().zip(breaks);
-    spared.map(|((index, step), breaks)| Spared { index: *index, step: (*step).clone(), breaks }).collect()
+pub fn steps<C: Executor>(case: &Case, failure: &Failure, reruns: Reruns<'_>, executor: &C) -> Vec<Spared> {
+    let rerun = |index: usize| {
+        let step = &case.plan.steps[index];
+        if step.kind() == Kind::Time || reruns.limit.is_reached() {
+            return None;
+        }
+        let outcome = reruns.outcome(&without_step(case, index), failure)?;
+        Some(Spared {
+            index,
+            step: step.clone(),
+            breaks: outcome.breaks(),
+            remaining: outcome.into_remaining(),
+        })
+    };
+    executor.all(case.plan.steps.len(), &rerun).into_iter().flatten().collect()
 }
 
 /// The result of rerunning a test case without a field of its cluster.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WithoutField {
     /// The field: `machines` or `application`.
     pub field: &'static str,
-    /// Whether the test case still fails, or `None` if it cannot be run without the field.
-    pub breaks: Option<bool>,
+    /// The result of the rerun.
+    pub outcome: Outcome,
 }
 
 /// Reruns the test case once without each of the fields `machines` and `application` that its cluster has.
-#[cfg(feature = "cli")]
-pub fn fields(case: &Case, failure: &Failure, budget: Budget) -> Vec<WithoutField> {
+pub fn fields(case: &Case, failure: &Failure, reruns: Reruns<'_>) -> Vec<WithoutField> {
     let (mut unlimited, mut plain) = (case.clone(), case.clone());
     unlimited.plan.cluster.machines.0.clear();
     plain.plan.cluster.application.0.clear();
     let changed = [("machines", unlimited), ("application", plain)].into_iter().filter(|(_, it)| it != case);
-    changed.map(|(field, case)| WithoutField { field, breaks: case.fails(failure, budget) }).collect()
+    let rerun = |(field, case)| Some(WithoutField { field, outcome: reruns.outcome(&case, failure)? });
+    changed.filter_map(rerun).collect()
 }
 
 /// Returns a test case without the step at `index`. If that makes the scenario invalid, the later steps that refer to a
@@ -104,23 +117,22 @@ pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
     spared.iter().filter(|spared| spared.breaks != Some(true)).map(|spared| spared.index).collect_set()
 }
 
-/// Returns the indexes of the [`needed`] steps, and of the faults that the failure needs when its redundant faults are
-/// gone. If either of two faults is enough for the failure, neither is needed, but the result has the earlier one.
-#[cfg(feature = "cli")]
-pub fn sufficient(case: &Case, failure: &Failure, budget: Budget, spared: &[Spared]) -> BTreeSet<usize> {
-    let (mut indexes, mut reduced) = (needed(spared), case.clone());
+/// Returns the indexes of all steps except those that the failure is known not to need, even when its redundant faults
+/// are gone. If either of two faults is enough for the failure, neither is [`needed`], but the result has the earlier one.
+pub fn sufficient(case: &Case, failure: &Failure, reruns: Reruns<'_>, spared: &[Spared]) -> BTreeSet<usize> {
+    let mut indexes: BTreeSet<usize> = (0..case.plan.steps.len()).collect_set();
+    let mut reduced = case.clone();
     // Faults are removed from last to first, so the indexes of the remaining candidates do not change.
-    for fault in spared
-        .iter()
-        .rev()
-        .filter(|spared| spared.breaks == Some(true) && super::slice::is_fault(&spared.step))
-    {
-        let candidate = without_step(&reduced, fault.index);
-        if candidate.fails(failure, budget) == Some(true) {
-            reduced = candidate;
-        } else {
-            indexes.insert(fault.index);
+    for needless in spared.iter().rev().filter(|spared| spared.breaks == Some(true)) {
+        if super::slice::is_fault(&needless.step) {
+            let candidate = without_step(&reduced, needless.index);
+            match reruns.outcome(&candidate, failure) {
+                Some(Outcome::Fails) => reduced = candidate,
+                Some(Outcome::Prevented { .. } | Outcome::Impossible) => continue,
+                None => {}
+            }
         }
+        indexes.remove(&needless.index);
     }
     indexes
 }
