@@ -81,7 +81,7 @@ impl Kind {
                 (&["producer-order"], "retries may reorder concurrent produce requests")
             }
             Kind::InconsistentOffsets => (
-                &["offset-unique", "consistent-read", "leader-completeness"],
+                &["offset-unique", "consistent-read", "leader-completeness", "acked-durable"],
                 "records were lost as the settings allow, and new records got their offsets",
             ),
             Kind::Unseen => (
