@@ -172,11 +172,6 @@ const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     ("election/last-replica-standing", "4.4.0", ELIGIBLE_REPLICAS),
     ("isr/maximal-isr", "4.4.0", NO_ZOOKEEPER),
     ("quorum/empty-eligible-replica-elected", "4.1.2", ELIGIBLE_REPLICAS),
-    (
-        "quorum/empty-disk-in-the-isr",
-        "3.5.2",
-        "Fetch and AlterPartition carry a follower's broker epoch from 3.5 on (KIP-903)",
-    ),
     ("quorum/eligible-leader-replica", "4.1.2", ELIGIBLE_REPLICAS),
     ("truncation/stale-epoch-end-response", "2.1.0", "weak-isr is in force from 2.1 on (KIP-320)"),
     (

@@ -16,8 +16,8 @@ use simulator::search::why::report::{data, section_text};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The default of `--budget`. It leaves time for the runs that cannot be interrupted, so that the command ends within 30
-/// seconds of processor time.
+/// The default of `--budget`. It leaves time for the runs that cannot be interrupted, so that the command ends within
+/// 30 seconds of processor time.
 const BUDGET: Duration = Duration::from_secs(25);
 
 /// The interval at which the processor time is measured.

@@ -48,7 +48,10 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
         said.contains("the run passes with this fix: truncation: to-epoch-end (KIP-101, 0.11.0.0)"),
         "{said}"
     );
-    assert!(said.contains("the run passes without the step `kill broker-2`"), "{said}");
+    assert!(said.contains("the run passes without the step `kill leader of orders-0`"), "{said}");
+    // The follower has truncated the record by then, although the record survives.
+    let remaining = "without the step `kill broker-2`; but the run violates candidate-completeness";
+    assert!(said.contains(remaining), "{said}");
     assert!(said.contains("Probability of the failure") && said.contains("│"), "{said}");
 }
 

@@ -80,17 +80,17 @@ fn a_slow_consumer_is_explained_by_its_eviction() {
         0,
         &[
             "The setting max.poll.interval.ms=5000 of consumer-1",
-            "up to 10.0 s for one poll",
+            "up to 10.0 s for a poll of 10 records",
             "the run passes with `--set consumer-1.max.poll.records=2`",
         ],
     );
-    assert!(deciding_event(&ran).contains("max.poll.interval.ms"), "{}", ran.out);
+    assert!(deciding_event(&ran).contains("LEAVES its group"), "{}", ran.out);
 }
 
 #[test]
 fn a_consumer_that_never_commits_is_not_called_slow() {
     let ran =
-        why(&one_consumer(r#""processing": "2s", "max.poll.records": 1, "enable.auto.commit": false"#), "");
+        why(&one_consumer(r#""processing": "3s", "max.poll.records": 1, "enable.auto.commit": false"#), "");
     ran.says(0, &["does not commit offsets", "passes with `--set consumer-1.commits=after-work`"]);
     assert!(!ran.out.contains("max.poll"), "{}", ran.out);
 }

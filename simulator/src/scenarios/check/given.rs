@@ -419,8 +419,6 @@ fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
                 let is = client.and_then(|client| client.spec.settings.get("acks"));
                 if is.map(|Setting(acks)| acks.trim()) != produce.acks.map(|acks| acks.text()) {
                     produce.acks = None;
-                    // `acks` may have selected the producer.
-                    produce.by = Some(doer.to_owned());
                 }
             }
             Step::When(when) => forget_acks(&mut when.steps, names, &path.key("when").key("do")),

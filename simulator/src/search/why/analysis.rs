@@ -1,7 +1,7 @@
 //! The whole analysis that `trial why` makes, in the order of its report, and within a limit on processor time.
 //!
-//! Each [`Section`] stops at its share of the time, so that the search for the cause always gets most of it. An analysis
-//! that stays within the limit has the same result on every machine.
+//! Each [`Section`] stops at its share of the time, so that the search for the cause always gets most of it. An
+//! analysis that stays within the limit has the same result on every machine.
 
 use super::case::Case;
 use super::chances::{Chance, Sampling, chances};

@@ -13,11 +13,12 @@ use crate::scenarios::condition::Condition;
 use crate::scenarios::eras::Override;
 use crate::scenarios::file::{Scenario, Verdict};
 use crate::scenarios::given::Given;
+use crate::scenarios::names::Names;
 use crate::scenarios::parse::Parsed;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, Going, Gone, Keep, Onlooker, Passes, go, go_until_recovered};
 use crate::scenarios::settings::remove_ignored;
-use crate::scenarios::source::{Positions, Source};
+use crate::scenarios::source::{Path, Positions, Source};
 use crate::scenarios::step::{Kind, Step};
 use crate::scenarios::validate::{ValidScenario, validate_with};
 use crate::scenarios::words::Table;
@@ -85,6 +86,7 @@ impl Case {
     pub(super) fn with_settings(&self, settings: &[Given]) -> Result<Case, Problem> {
         let ready = self.ready_with(settings)?;
         let mut plan = ready.scenario().clone();
+        name_producers(&mut plan.steps, &ready.names, &Path::default().key("steps"));
         // `--set` changes the clients only in the validated names, which also have the clients that steps create.
         plan.cluster.clients = Table(ready.names.clients.into_iter().map(|it| (it.name, it.spec)).collect());
         Ok(Case { plan, ..self.clone() })
@@ -180,6 +182,18 @@ pub(crate) fn cleans_up(plan: &Scenario) -> bool {
     let topics = plan.cluster.topics.0.iter().map(|(_, topic)| &topic.settings);
     let mut settings = topics.chain([&plan.cluster.settings]).flat_map(|settings| &settings.0);
     settings.any(|(name, _)| is_retention_limit(name)) || has_compacted_topic(plan)
+}
+
+/// Writes the producer into each `produce` step. A step may have selected it by an `acks` value that it no longer has.
+fn name_producers(steps: &mut [Step], names: &Names, path: &Path) {
+    for (index, step) in steps.iter_mut().enumerate() {
+        let path = path.index(index);
+        match step {
+            Step::Produce(produce) => produce.by = Some(names.doers.of(&path.key("produce")).to_owned()),
+            Step::When(when) => name_producers(&mut when.steps, names, &path.key("when").key("do")),
+            _ => {}
+        }
+    }
 }
 
 /// Returns the scenario without the parts that do not affect a run: remarks, expectations and snapshot settings.

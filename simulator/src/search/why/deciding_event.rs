@@ -21,16 +21,18 @@ use crate::observers::trace::entry::Line;
 use crate::observers::trace::kept::Kept;
 use crate::scenarios::file::DeclaredLoss;
 use crate::scenarios::run::RunResult;
-use kafka::ids::{Offset, TopicPartition};
+use kafka::collections::Collect;
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::note::value::Value;
 use kafka::time::Micros;
+use std::collections::BTreeSet;
 
 /// The liveness properties that the eviction of a group's member can violate.
 pub(super) const OF_GROUP_PROGRESS: [&str; 3] = ["group-converges", "consumer-progress", "members-join"];
 
-/// The kinds of events that remove records, or that change a partition's leader, ISR or high watermark. If one event has
-/// several lines, the first of these kinds decides.
+/// The kinds of events that remove records, or that change a partition's leader, ISR or high watermark. If one event
+/// has several lines, the first of these kinds decides.
 const DECISIONS: [&str; 11] = [
     "DeletedByTime",
     "DeletedBySize",
@@ -82,7 +84,7 @@ fn last_destroyed_copy<'a>(
     batch: &BatchInfo,
 ) -> Option<&'a Drop> {
     let drops = &result.world.checks.history.get(partition)?.drops;
-    drops.iter().filter(|drop| drop.by_loss && drop.batch == *batch).last()
+    drops.iter().rfind(|drop| drop.by_loss && drop.batch == *batch)
 }
 
 /// Finds the last power failure or damage of a disk that removed a copy of the batch.
@@ -118,7 +120,7 @@ fn election_without(result: &RunResult, partition: TopicPartition, batch: &Batch
 }
 
 /// Finds the last time that a member was removed from the group of a violation, if that was shortly before the end of
-/// the run.
+/// the run. Prefers a member that has read the stuck partition.
 fn last_eviction(result: &RunResult, violation: &Violation) -> Option<usize> {
     let world = &result.world;
     let is_affected = |line: &Line| {
@@ -133,11 +135,17 @@ fn last_eviction(result: &RunResult, violation: &Violation) -> Option<usize> {
                     == violation.offset
             })
     };
-    let last_of = |kinds: &[&str]| {
-        let (index, line) = story(result).rfind(|(_, line)| line.is_of(kinds) && is_affected(line))?;
+    let reads_partition =
+        |line: &Line| line.is_of(&["Polled"]) && line.facts[0].partition == Some(violation.partition);
+    let readers: BTreeSet<NodeId> =
+        lines(result).filter(|(_, line)| reads_partition(line)).map(|(_, line)| line.node).collect_set();
+    let last = |is_wanted: &dyn Fn(&Line) -> bool| {
+        let (index, line) = story(result).rfind(|(_, line)| is_wanted(line) && is_affected(line))?;
         (result.ended.since(line.at) <= RECENT_EVICTION).then_some(index)
     };
-    last_of(&["PollTimedOut"]).or_else(|| last_of(&["MemberRemoved", "RevocationTimedOut"]))
+    last(&|line| line.is_of(&["PollTimedOut"]) && readers.contains(&line.node))
+        .or_else(|| last(&|line| line.is_of(&["PollTimedOut"])))
+        .or_else(|| last(&|line| line.is_of(&["MemberRemoved", "RevocationTimedOut"])))
 }
 
 /// Finds the line of the event that decided a violation of a safety property.

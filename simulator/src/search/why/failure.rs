@@ -218,7 +218,9 @@ fn does_not_fail(result: &RunResult) -> Problem {
              [\"consumer-progress\"]` to the file"
         )
     } else {
-        "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`)".to_owned()
+        "the scenario may fail in another Kafka release (`--era`) or with another seed (`--seed`). A lack of progress \
+         is a failure only if `also_check` lists a property such as `consumer-progress`"
+            .to_owned()
     };
     Problem::new("this run does not fail: no property is violated and no record is lost").help(help)
 }

@@ -1,8 +1,8 @@
 //! Finds the cause of each failure of a run, in Kafka ([`super::search`]) or in the scenario
 //! ([`super::scenario_causes`]).
 //!
-//! The most severe failure comes first. A violation that the same change prevents, and that can follow from it, needs no
-//! search of its own. A loss that the settings allow always gets one, to name the setting that prevents it.
+//! The most severe failure comes first. A violation that the same change prevents, and that can follow from it, needs
+//! no search of its own. A loss that the settings allow always gets one, to name the setting that prevents it.
 
 use super::causes::can_follow;
 use super::change::{Change, later_releases};

@@ -118,7 +118,8 @@ pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
 }
 
 /// Returns the indexes of all steps except those that the failure is known not to need, even when its redundant faults
-/// are gone. If either of two faults is enough for the failure, neither is [`needed`], but the result has the earlier one.
+/// are gone. If either of two faults is enough for the failure, neither is [`needed`], but the result has the earlier
+/// one.
 pub fn sufficient(case: &Case, failure: &Failure, reruns: Reruns<'_>, spared: &[Spared]) -> BTreeSet<usize> {
     let mut indexes: BTreeSet<usize> = (0..case.plan.steps.len()).collect_set();
     let mut reduced = case.clone();

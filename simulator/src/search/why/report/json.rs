@@ -116,6 +116,7 @@ fn remedy(remedy: &Remedy) -> Value {
         "set": Value::from_iter(settings),
         "remaining": names(&remedy.remaining),
         "more_unacknowledged": remedy.more_unacknowledged,
+        "longer_wait_ms": remedy.longer_wait.map(|wait| wait.millis()),
         "leaves_partition_offline": remedy.leaves_partition_offline,
     })
 }

@@ -1,6 +1,7 @@
 //! The sentences about reruns with one change. "The run passes" is said only of a rerun that violates no property and
 //! loses no record.
 
+use crate::observers::trace::duration::brief;
 use crate::observers::trace::layout::{counted, enumerated};
 use crate::search::why::analysis::Why;
 use crate::search::why::failure::Failure;
@@ -127,6 +128,7 @@ fn price(remedy: &Remedy) -> String {
         let records = counted(remedy.more_unacknowledged, "more record is", "more records are");
         costs.push(format!("{records} not acknowledged"));
     }
+    costs.extend(remedy.longer_wait.map(|wait| format!("a send() waits for {}", brief(wait))));
     if remedy.leaves_partition_offline {
         costs.push("a partition ends without a leader".to_owned());
     }

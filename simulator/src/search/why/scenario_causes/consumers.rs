@@ -5,7 +5,7 @@ use super::adjustment::Adjustment;
 use super::defaults::{ChangedDefault, default_in};
 use crate::base::nodes::Process;
 use crate::observers::trace::duration::brief;
-use crate::observers::trace::layout::enumerated;
+use crate::observers::trace::layout::{counted, enumerated};
 use crate::scenarios::names::Client;
 use crate::scenarios::step::Step;
 use crate::scenarios::verbs::AfterExceptionWord::{self, Close, Retry, SkipRecord};
@@ -142,9 +142,10 @@ fn by_eviction(run: &FailingRun<'_>) -> Option<Suspect> {
     })?;
     let first = &slow[0];
     let explanation = format!(
-        "The setting max.poll.interval.ms={interval} of {names}: {first} needs up to {per_record} for a record, \
-         and so up to {per_poll} for one poll (max.poll.records={records}). A member that does not poll in time leaves the \
-         group, and cannot commit what it has processed.",
+        "The setting max.poll.interval.ms={interval} of {names}: {first} needs up to {per_record} for a record, and so \
+         up to {per_poll} for a poll of {polled} (max.poll.records={records}). A member that does not poll in time \
+         leaves the group, and cannot commit what it has processed.",
+        polled = counted(first.largest_poll, "record", "records"),
         interval = first.config.group.max_poll_interval.millis(),
         names = names(&slow),
         first = first.name,

@@ -45,6 +45,8 @@ pub struct Remedy {
     pub remaining: Vec<Failure>,
     /// The number of records whose `send()` fails or has no result, beyond those of the failing run.
     pub more_unacknowledged: u64,
+    /// The longest time that a `send()` waits for its result, if that is much longer than in the failing run.
+    pub longer_wait: Option<Micros>,
     /// Whether a partition ends without a leader although it has one at the end of the failing run.
     pub leaves_partition_offline: bool,
 }
@@ -101,11 +103,13 @@ fn remedy(
     if failure.is_in(&after) || is_only_hidden(failure, before, &after) {
         return None;
     }
+    let longest_wait = |result: &RunResult| result.longest_wait.map_or(Micros::ZERO, |(_, wait)| wait);
     let offline_before = &before.figures.left_leaderless;
     Some(Remedy {
         adjustments,
         remaining: Failure::all(&after),
         more_unacknowledged: unacknowledged(&after).saturating_sub(unacknowledged(before)),
+        longer_wait: Some(longest_wait(&after)).filter(|wait| *wait >= longest_wait(before) + OVERDUE),
         leaves_partition_offline: after.figures.left_leaderless.iter().any(|it| !offline_before.contains(it)),
     })
 }
