@@ -275,7 +275,7 @@ test("the key moment of a failing story is the event that decided it", async () 
   for (const [story, event] of Object.entries(stories)) {
     const page = await openAtPoint(story);
     await page.keyboard.press("End");
-    await press(page, "Key moment");
+    await page.getByText("Key moment", { exact: true }).click();
     assert.match(await page.locator("[aria-current=step]").innerText(), event);
     await page.close();
   }

@@ -36,13 +36,13 @@ fn result_in_words(remaining: &Value) -> String {
 }
 
 /// Checks with `trial run --set` that a remedy which consists only of settings leaves the violations that `why` lists.
-fn check_remedy(story: &str, remedy: &Value) {
+fn check_remedy(story: &str, era: &str, remedy: &Value) {
     let options =
         Vec::from_iter(names(&remedy["set"]).iter().map(|setting| format!("--set {setting}"))).join(" ");
     if text(&remedy["change"]) != format!("with `{options}`") {
         return;
     }
-    let ran = Folder::with(&[]).trial(&format!("run {story} {options} --format json"));
+    let ran = Folder::with(&[]).trial(&format!("run {story} --era {era} {options} --format json"));
     let first_run = ran.out.lines().next().unwrap_or_else(|| panic!("{story} {options}: {}", ran.errors));
     let verdict = &serde_json::from_str::<Value>(first_run).unwrap()["verdict"];
     let remaining = names(&remedy["remaining"]);
@@ -53,7 +53,7 @@ fn check_remedy(story: &str, remedy: &Value) {
 }
 
 /// Returns the lines of the snapshot for one failure, and checks that it has an identified cause.
-fn finding_lines(story: &str, finding: &Value) -> Vec<String> {
+fn finding_lines(story: &str, era: &str, finding: &Value) -> Vec<String> {
     let failures = [vec![text(&finding["failure"])], names(&finding["consequences"])].concat();
     let mut lines = vec![format!("  {}", failures.join(", "))];
     if let event @ Value::Object(_) = &finding["deciding_event"] {
@@ -85,7 +85,7 @@ fn finding_lines(story: &str, finding: &Value) -> Vec<String> {
             ));
         }
         for remedy in list(&cause["remedies"]) {
-            check_remedy(story, remedy);
+            check_remedy(story, era, remedy);
             lines.push(format!(
                 "      {}: {}",
                 text(&remedy["change"]),
@@ -115,7 +115,7 @@ fn causes(story: &str) -> Option<String> {
     let explained: usize = findings.iter().map(|finding| 1 + list(&finding["consequences"]).len()).sum();
     assert_eq!(explained, 1 + list(&why["other_failures"]).len(), "{story}: each failure is explained once");
     let mut lines = vec![format!("{story} in {}", text(&why["era"]))];
-    lines.extend(findings.iter().flat_map(|finding| finding_lines(story, finding)));
+    lines.extend(findings.iter().flat_map(|finding| finding_lines(story, text(&why["era"]), finding)));
     Some(lines.join("\n"))
 }
 
