@@ -30,7 +30,6 @@ mod errors;
 mod readers;
 
 pub use errors::coordinator_partition;
-#[cfg(feature = "cli")]
 pub use readers::Unread;
 
 use crate::base::facts::LifeEvent;
