@@ -2,7 +2,7 @@
 //!
 //! This crate never reads a clock, opens a socket or a file, generates random numbers or spawns a thread. A node gets
 //! time, disk and randomness through its environment, one step at a time. Any driver that follows the contract in
-//! `src/node.rs` can run a cluster. The driver in `sim/` runs it in one thread, from one seed.
+//! `src/node.rs` can run a cluster. The driver in `sim/simulator/` runs it in one thread, from one seed.
 //!
 //! These pages show what a test of the simulator `trial` reads. Other items of earlier releases keep working, but are
 //! hidden.
@@ -21,7 +21,7 @@
 //! ```
 
 // `cargo test NAME` compiles the tests of a library in spite of `test = false`. With optimization that takes minutes,
-// so the crate is empty then. The package in `unit-tests/` runs the tests.
+// so the crate is empty then. The package in `sim/core-tests/` runs the tests.
 #![cfg(any(not(test), feature = "unit-tests", rust_analyzer))]
 
 // The modules, in reading order:

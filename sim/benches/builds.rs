@@ -19,8 +19,8 @@ const SEEDS: u32 = 40;
 const TRIALS: u32 = 300;
 
 fn main() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut builds = vec![PathBuf::from(env!("CARGO_BIN_EXE_trial"))];
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut builds = vec![PathBuf::from(env!("CARGO_BIN_EXE_benchmarked-trial"))];
     let others = std::env::var_os("TRIAL_BUILDS").filter(|list| !list.is_empty());
     builds.extend(others.iter().flat_map(std::env::split_paths).map(|build| root.join(build)));
     for (number, build) in builds.iter().enumerate() {

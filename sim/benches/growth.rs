@@ -19,6 +19,9 @@ use trial::scenario::run::{first_era, run};
 use trial::scenario::source::Source;
 use trial::scenario::validate::{ValidScenario, validate};
 
+/// The command that `support` starts.
+const TRIAL: &str = env!("CARGO_BIN_EXE_benchmarked-trial");
+
 /// A scenario parameter that the benchmark scales up, such as the number of partitions. The three values are the
 /// parameter's name, its initial size, and a function that builds the scenario for a given size.
 type Axis = (&'static str, u64, fn(u64) -> String);

@@ -317,7 +317,7 @@ fn endpoints(criterion: &mut Criterion) {
 /// Benchmarks `scenarios/reference.json` in each release for which it has an expected result, with checks and hashing
 /// but without recording events.
 fn reference_run(criterion: &mut Criterion) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/reference.json");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/reference.json");
     let read = |path: &Path| parse::read(path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
     let quorum = tempfile::NamedTempFile::new().expect("a temporary file can be created");
     std::fs::write(&quorum, with_quorum(&path)).expect("the temporary file is writable");
@@ -377,7 +377,7 @@ fn reference_runs(criterion: &mut Criterion, ready: &ValidScenario, with: &str) 
 
 /// Benchmarks `same-work.json`, a scenario with many records and no faults.
 fn same_work(criterion: &mut Criterion) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/same-work.json");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("same-work.json");
     let ready = parse::read(&path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
     let run = || run::run(&ready, &ready.eras[0], 1, false).unwrap_or_else(|problem| panic!("{problem}"));
     let mut group = criterion.benchmark_group("same-work");
@@ -391,7 +391,7 @@ fn same_work(criterion: &mut Criterion) {
 fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
     for (name, release) in [("high-watermark", "0.10.2"), ("diverging-fetch", "2.8.0")] {
-        let path = format!("{}/../scenarios/truncation/{name}.json", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../../scenarios/truncation/{name}.json", env!("CARGO_MANIFEST_DIR"));
         let era = Era::parse(release).expect("the Kafka release is known");
         let ready =
             parse::read(Path::new(&path), Some(&era), &[]).unwrap_or_else(|problem| panic!("{problem}"));

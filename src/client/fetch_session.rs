@@ -48,10 +48,12 @@ impl FetchSessionHandler {
     /// Makes `request` an incremental Fetch request that repeats the previous fetch, with no partitions added, changed
     /// or removed. Must not be called if a full fetch is due.
     pub fn repeat(&self, request: &mut FetchRequest) {
-        debug_assert!(
-            !self.next.is_full(),
-            "a fetch session cannot repeat its last request when a full fetch is due"
-        );
+        if cfg!(feature = "slow-assertions") {
+            assert!(
+                !self.next.is_full(),
+                "a fetch session cannot repeat its last request when a full fetch is due"
+            );
+        }
         request.session = Some(self.next);
     }
 

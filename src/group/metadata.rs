@@ -284,10 +284,12 @@ impl Group {
     /// Adds a member. If the group has no leader, the member becomes the leader.
     pub fn add(&mut self, member: Member, protocol_type: &Name) {
         assert!(!self.has(&member.id), "member {} is already in group {}", member.id, self.name);
-        debug_assert!(
-            self.static_member(member.instance.as_ref()).is_none(),
-            "the group already has a member with this group.instance.id"
-        );
+        if cfg!(feature = "slow-assertions") {
+            assert!(
+                self.static_member(member.instance.as_ref()).is_none(),
+                "the group already has a member with this group.instance.id"
+            );
+        }
         if self.members.is_empty() {
             self.protocol_type = Some(protocol_type.clone());
         }

@@ -56,10 +56,12 @@ impl BatchIndex {
     /// Adds a batch at the end of the index.
     pub fn push(&mut self, info: BatchInfo, position: u32) {
         let is_next = |last: &BatchInfo| last.last_offset < info.base_offset;
-        debug_assert!(
-            self.infos().last().is_none_or(is_next),
-            "batches must be added to the batch index in offset order"
-        );
+        if cfg!(feature = "slow-assertions") {
+            assert!(
+                self.infos().last().is_none_or(is_next),
+                "batches must be added to the batch index in offset order"
+            );
+        }
         let columns = Arc::make_mut(&mut self.shared);
         // To save memory, increase the capacity of the batch index by a quarter instead of doubling it. A simulation
         // has many logs, and in a long run their batch indexes use most of the memory.

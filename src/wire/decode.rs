@@ -41,7 +41,9 @@ impl Reader {
 
     /// Reads the tagged fields of the header, and then the body. As in Kafka, bytes after the body are ignored.
     pub fn body(mut self, message: &Message, version: i16) -> Result<Struct, Refusal> {
-        debug_assert!(message.versions.contains(&version), "the table lacks {} v{version}", message.name);
+        if cfg!(feature = "slow-assertions") {
+            assert!(message.versions.contains(&version), "the table lacks {} v{version}", message.name);
+        }
         (self.version, self.is_flexible) = (version, message.flexible.contains(&version));
         let body = self.read_struct(&[]).and_then(|_| self.read_struct(&message.fields));
         body.map_err(|reason| Refusal::new(format!("{} v{version} is malformed: {reason}", message.name)))

@@ -54,7 +54,9 @@ impl Writer {
 
     pub fn write_struct(&mut self, fields: &[Field], given: &Struct) -> Result<(), Refusal> {
         for (name, _) in &given.0 {
-            debug_assert!(fields.iter().any(|field| field.name == *name), "the schema has no field {name}");
+            if cfg!(feature = "slow-assertions") {
+                assert!(fields.iter().any(|field| field.name == *name), "the schema has no field {name}");
+            }
         }
         let mut tagged = Vec::new();
         for field in fields {

@@ -23,6 +23,8 @@ mod encode;
 #[cfg(any(test, feature = "wire-fuzzing"))]
 pub mod fuzzing;
 pub mod peer;
+#[cfg(all(test, peer_codec))]
+mod peer_codec_tests;
 mod schema;
 pub mod secrets;
 mod translator;

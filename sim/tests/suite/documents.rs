@@ -111,7 +111,7 @@ fn every_file_that_is_named_exists() {
         let text = document.text.replace("-o scenarios/", "-o ");
         for word in text.split(parts) {
             let word = word.split('#').next().unwrap_or(word).trim_end_matches(['.', ':']);
-            let is_ours = ["src/", "sim/", "simulator/", "docs/", "scenarios/", "snapshots/", ".ci/"];
+            let is_ours = ["src/", "sim/", "docs/", "scenarios/", "snapshots/", ".ci/"];
             let is_file = word.rsplit('/').next().is_some_and(|name| name.is_empty() || name.contains('.'));
             if !is_file || is_example(word) || !is_ours.iter().any(|folder| word.starts_with(folder)) {
                 continue;

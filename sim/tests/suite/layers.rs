@@ -41,7 +41,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["lib"],
 ];
 
-/// The architectural layers of `simulator/src`, lowest first. A file may import from its own layer and from lower ones.
+/// The architectural layers of `sim/simulator/src`, lowest first. A file may import from its own layer and from lower ones.
 const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["base"],
     &["engine/disk"],
@@ -163,7 +163,7 @@ fn no_import_goes_to_a_higher_layer() {
     assert!(upward_imports("src", &reversed).len() > 100, "the check finds upward imports");
     nothing(upward_imports("src", CORE_LAYERS), "upward imports, see CORE_LAYERS");
     nothing(upward_imports("sim/src", COMMAND_LAYERS), "upward imports, see COMMAND_LAYERS");
-    nothing(upward_imports("simulator/src", SIMULATOR_LAYERS), "upward imports, see SIMULATOR_LAYERS");
+    nothing(upward_imports("sim/simulator/src", SIMULATOR_LAYERS), "upward imports, see SIMULATOR_LAYERS");
 }
 
 /// The parts that run real programs.

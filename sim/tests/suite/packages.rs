@@ -26,7 +26,8 @@ fn read(file: &str) -> String {
 
 #[test]
 fn all_packages_have_one_version() {
-    for manifest in ["Cargo.toml", "sim/Cargo.toml", "simulator/Cargo.toml", "supervisor/Cargo.toml"] {
+    for manifest in ["Cargo.toml", "sim/Cargo.toml", "sim/simulator/Cargo.toml", "sim/supervisor/Cargo.toml"]
+    {
         assert!(read(manifest).contains("\nversion.workspace = true"), "{manifest}");
     }
     let mut others = Vec::new();

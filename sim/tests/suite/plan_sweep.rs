@@ -132,7 +132,7 @@ fn plans_use_every_verb_and_every_client_option() {
     }
     assert_eq!(
         unused, excused,
-        "generate it in simulator/src/search/explore/extras/, or give the reason in NOT_DRAWN"
+        "generate it in sim/simulator/src/search/explore/extras/, or give the reason in NOT_DRAWN"
     );
 }
 

@@ -215,7 +215,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
 
 #[test]
 fn every_operator_verb_has_a_step_for_older_controllers() {
-    let table = include_str!("../../../simulator/src/scenarios/verbs/mod.rs");
+    let table = include_str!("../../simulator/src/scenarios/verbs/mod.rs");
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.split('"').nth(1));
     // These steps send no request of their own to the controller.

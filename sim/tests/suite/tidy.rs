@@ -22,7 +22,7 @@ pub fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
 
 fn sources() -> Vec<(String, String)> {
     let all: Vec<(String, String)> =
-        ["src", "simulator/src", "sim/src", "sim/tests", "sim/benches", "supervisor"]
+        ["src", "sim/simulator/src", "sim/src", "sim/tests", "sim/benches", "supervisor"]
             .into_iter()
             .flat_map(|directory| files(directory, "rs"))
             .collect();
@@ -32,7 +32,7 @@ fn sources() -> Vec<(String, String)> {
 
 /// Returns the files of the three libraries.
 fn product_sources() -> impl Iterator<Item = (String, String)> {
-    ["src", "simulator/src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"))
+    ["src", "sim/simulator/src", "sim/src"].into_iter().flat_map(|directory| files(directory, "rs"))
 }
 
 /// The text of a file before its inline test module.
@@ -76,7 +76,7 @@ fn every_source_folder_is_listed_in_the_architecture() {
     let is_missing = |folder: &String| {
         !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`")
     };
-    for package in ["`simulator/src/", "`sim/src/"] {
+    for package in ["`sim/simulator/src/", "`sim/src/"] {
         let parts =
             folders.iter().filter(|folder| folder.starts_with(package) && folder.matches('/').count() == 3);
         assert!(parts.count() <= 12, "{package}` has too many top-level folders to show its parts");

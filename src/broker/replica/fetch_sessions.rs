@@ -315,10 +315,12 @@ impl FetchSessions {
 
     fn end(&mut self, id: i32) {
         let Some(session) = self.sessions.remove(&id) else { return };
-        debug_assert!(
-            self.deferred.iter().all(|(_, session)| *session != id),
-            "fetch session {id} has a deferred fetch time"
-        );
+        if cfg!(feature = "slow-assertions") {
+            assert!(
+                self.deferred.iter().all(|(_, session)| *session != id),
+                "fetch session {id} has a deferred fetch time"
+            );
+        }
         session.partitions.iter().for_each(|known| self.readers.remove(known.requested.partition, id));
     }
 

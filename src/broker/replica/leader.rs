@@ -49,7 +49,9 @@ pub struct IsrProposal {
 impl IsrProposal {
     /// Creates a proposal that adds `follower` to the ISR.
     pub fn expand(isr: &[BrokerId], follower: BrokerId) -> IsrProposal {
-        debug_assert!(!isr.contains(&follower), "broker {follower} is already in the ISR");
+        if cfg!(feature = "slow-assertions") {
+            assert!(!isr.contains(&follower), "broker {follower} is already in the ISR");
+        }
         let mut to = isr.to_vec();
         to.push(follower);
         IsrProposal { from: isr.to_vec(), maximal: to.clone(), to }

@@ -21,7 +21,7 @@ pub struct Server {
 impl Server {
     /// Starts a server whose command reads standard input, so that it ends when the test does.
     pub fn start(arguments: &[&str]) -> Server {
-        let mut process = Command::new(env!("CARGO_BIN_EXE_trial"))
+        let mut process = Command::new(crate::TRIAL)
             .arg("serve")
             .args(arguments)
             .args(["--", "cat"])

@@ -8,7 +8,7 @@ use std::env;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-pub(crate) fn main() {
+fn main() {
     let package = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo sets CARGO_MANIFEST_DIR"));
     let mut list = String::from("&[\n");
     if is_debug_build_in_repository(&package) {
@@ -39,17 +39,17 @@ fn is_debug_build_in_repository(package: &Path) -> bool {
     has_value("PROFILE", "debug")
         && !has_value("CARGO_CFG_TARGET_FAMILY", "wasm")
         && in_repository
-            .is_some_and(|path| package.canonicalize().is_ok_and(|own| own.parent() == Some(&path)))
+            .is_some_and(|path| package.canonicalize().is_ok_and(|own| own == path.join("sim/simulator")))
 }
 
 /// Returns a hash of the source code, excluding test files. The command `trial sum` merges the results of a search that
 /// was run in parts. It uses this hash to check that the same build produced all parts.
 ///
-/// The source of `trial-kafka` is included if that package is in the parent directory. A published `trial-kafka` is
+/// The source of `trial-kafka` is included if this package is in the repository. A published `trial-kafka` is
 /// identified by its version instead.
 fn hash_of_sources(package: &Path) -> u64 {
     let mut found = Vec::new();
-    for name in ["src", "../src"] {
+    for name in ["src", "../../src"] {
         let path = package.join(name);
         if path.join("lib.rs").is_file() {
             listing::collect(&path, name, &["rs", "tsv"], &mut found);

@@ -102,10 +102,12 @@ impl Runner<'_> {
             |(version, until)| version == self.world.version(LooksAt::ALL) && self.world.now() < until;
         if self.triggers.waiting.is_empty() || self.triggers.rest.is_some_and(rests) {
             let waits = |trigger: &Trigger| trigger.due.is_some() || !self.condition_holds(trigger);
-            debug_assert!(
-                self.triggers.waiting.iter().all(waits),
-                "the condition of a `when` step became true, but no change of the cluster state was counted"
-            );
+            if cfg!(feature = "slow-assertions") {
+                assert!(
+                    self.triggers.waiting.iter().all(waits),
+                    "the condition of a `when` step became true, but no change of the cluster state was counted"
+                );
+            }
             return Ok(());
         }
         self.triggers.rest = None;
@@ -140,11 +142,13 @@ impl Runner<'_> {
                     continue;
                 }
                 None if version.is_some() && trigger.false_in == version => {
-                    debug_assert!(
-                        !holds(),
-                        "`{}` became true, but no change of the cluster state was counted",
-                        trigger.when.condition
-                    );
+                    if cfg!(feature = "slow-assertions") {
+                        assert!(
+                            !holds(),
+                            "`{}` became true, but no change of the cluster state was counted",
+                            trigger.when.condition
+                        );
+                    }
                     None
                 }
                 None => holds().then(|| now + trigger.when.after.map_or(Micros::ZERO, |span| span.0)),

@@ -1,18 +1,18 @@
 //! Runs each simulation inside its own runtime of madsim (a deterministic async runtime), seeded with the run's seed.
 //!
 //! The kernel does not need madsim, which serves only as a guard against nondeterminism: inside it, real clocks are
-//! frozen, system randomness is seeded, and operating system threads cannot be started. Without `--cfg madsim` the
-//! kernel runs directly and produces the same hashes.
+//! frozen, system randomness is seeded, and operating system threads cannot be started. The guard needs `--cfg madsim`
+//! and the feature `madsim`, as in Trial's own tests. Other builds run the kernel directly, with the same hashes.
 
 /// Runs a simulation inside a madsim runtime.
-#[cfg(madsim)]
+#[cfg(all(madsim, feature = "madsim"))]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
     runtime.block_on(async move { run() })
 }
 
 /// Runs a simulation directly, because this build does not use madsim.
-#[cfg(not(madsim))]
+#[cfg(not(all(madsim, feature = "madsim")))]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let _ = seed;
     run()
@@ -20,11 +20,11 @@ pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
 
 /// Returns the name of the runtime in which this build runs simulations: `madsim` or `bare`.
 pub fn host_name() -> &'static str {
-    if cfg!(madsim) { "madsim" } else { "bare" }
+    if cfg!(all(madsim, feature = "madsim")) { "madsim" } else { "bare" }
 }
 
 /// Advances madsim's clock to the simulation's virtual time. Called after a series of events, not after every event.
-#[cfg(madsim)]
+#[cfg(all(madsim, feature = "madsim"))]
 pub(crate) fn follow(now: kafka::time::Time) {
     if let Some(clock) = madsim::time::TimeHandle::try_current() {
         let now = std::time::Duration::from_micros(now.0);
@@ -33,7 +33,7 @@ pub(crate) fn follow(now: kafka::time::Time) {
 }
 
 /// Does nothing: without madsim there is no runtime clock to advance.
-#[cfg(not(madsim))]
+#[cfg(not(all(madsim, feature = "madsim")))]
 pub(crate) fn follow(now: kafka::time::Time) {
     let _ = now;
 }
@@ -48,9 +48,9 @@ mod tests {
         let elapsed = host(7, || {
             follow(Time(2_500_000));
             follow(Time(1_000_000));
-            #[cfg(madsim)]
+            #[cfg(all(madsim, feature = "madsim"))]
             return madsim::time::TimeHandle::current().elapsed().as_millis();
-            #[cfg(not(madsim))]
+            #[cfg(not(all(madsim, feature = "madsim")))]
             return 2500;
         });
         assert_eq!(elapsed, 2500);

@@ -11,11 +11,11 @@ const BUILT_IN: [(&str, &str); 3] =
 /// directory of the Cargo package that is compiled.
 ///
 /// A published package contains the files themselves. In the repository, the package directory has symbolic links to
-/// them. Without those links, as on some Windows machines, the files in the parent directory are used.
+/// them. Without those links, as on some Windows machines, the files of the repository are used.
 pub fn locations(package: &Path) -> [(&'static str, PathBuf); 3] {
     let has_own = package.join("scenarios").is_dir();
     BUILT_IN
-        .map(|(name, own)| (name, if has_own { package.join(own) } else { package.join("..").join(name) }))
+        .map(|(name, own)| (name, if has_own { package.join(own) } else { package.join("../..").join(name) }))
 }
 
 /// The name and location of each built-in file, sorted by name.

@@ -97,7 +97,9 @@ impl File {
     }
 
     fn push(&mut self, piece: Piece) {
-        debug_assert_eq!(piece.start, self.length, "the pieces of a file must be contiguous");
+        if cfg!(feature = "slow-assertions") {
+            assert_eq!(piece.start, self.length, "the pieces of a file must be contiguous");
+        }
         if piece.extent.length() == 0 {
             return;
         }

@@ -45,11 +45,13 @@ impl Fingerprint {
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
         let now = world.version(LooksAt::ALL);
         if self.taken_at.replace(now) == Some(now) {
-            debug_assert_eq!(
-                self.hash,
-                fingerprint(world),
-                "a replica's state changed, but the replica was not marked as changed"
-            );
+            if cfg!(feature = "slow-assertions") {
+                assert_eq!(
+                    self.hash,
+                    fingerprint(world),
+                    "a replica's state changed, but the replica was not marked as changed"
+                );
+            }
             return false;
         }
         let is = fingerprint(world);
