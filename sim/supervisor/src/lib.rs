@@ -15,45 +15,19 @@
 
 mod arch;
 mod calls;
-mod caveat;
-mod clock_page;
-mod clocks;
-mod counter;
-mod descriptors;
-mod disks;
-mod exec;
-mod file_times;
-mod filter;
-mod injection;
+mod emulation;
+mod files;
 mod launch;
-mod leftovers;
-mod lifecycle;
-mod mailbox;
-mod memory;
+mod linux;
 mod network;
-mod pace;
-mod pinning;
-mod polling;
-mod random;
-mod raw;
-mod rescue;
-mod scheduler;
-mod signals;
-mod spawn;
-mod stalls;
+mod schedule;
+mod start;
 mod state;
-mod steps;
-mod temporary;
-mod timers;
 mod trace;
-mod tracee;
-mod turns;
-mod waiter;
-mod watchdog;
 
-pub use caveat::{Caveat, Server};
-pub use disks::Survivors;
+pub use files::disks::Survivors;
 pub use network::ConnectionId;
+pub use state::caveat::{Caveat, OutsideServer};
 pub use state::{ContainerId, GroupId};
 pub use trace::{Difference, first_difference};
 
@@ -152,7 +126,7 @@ pub enum Event {
     /// The program has closed a connection, at least for sending.
     Closed(ConnectionId),
     /// A process has reached this server for the first time, and the server is not a part of the run.
-    Outside(Server),
+    Outside(OutsideServer),
     /// A group has written these bytes to its output. Of a long write, only the beginning is reported.
     Printed(GroupId, Vec<u8>),
     /// A group, or one of its threads, is late: a group from now on, and a thread until now. Short stalls are not
@@ -184,21 +158,21 @@ pub struct Supervisor {
     created: u32,
     /// The real ids of all processes so far.
     pids: BTreeSet<i32>,
-    scheduler: scheduler::Scheduler,
-    timers: timers::Timers,
+    scheduler: schedule::scheduler::Scheduler,
+    timers: emulation::timers::Timers,
     network: network::Network,
-    file_times: file_times::FileTimes,
-    disks: disks::Disks,
-    temporary: temporary::Temporary,
-    leftovers: leftovers::Leftovers,
-    rescue: rescue::Rescue,
-    mailbox: mailbox::Mailbox,
-    waiter: waiter::Waiter,
-    spawner: spawn::Spawner,
+    file_times: files::file_times::FileTimes,
+    disks: files::disks::Disks,
+    temporary: files::temporary::Temporary,
+    leftovers: files::leftovers::Leftovers,
+    rescue: files::rescue::Rescue,
+    mailbox: emulation::mailbox::Mailbox,
+    waiter: linux::waiter::Waiter,
+    spawner: start::spawn::Spawner,
     trace: Option<trace::Trace>,
     events: VecDeque<Event>,
     caveats: BTreeSet<Caveat>,
-    _pin: pinning::Pin,
+    _pin: linux::pinning::Pin,
     /// Only the thread that has attached to a process can trace it.
     _not_send: PhantomData<*const ()>,
 }
@@ -210,11 +184,11 @@ impl Supervisor {
     /// If the system lacks something that the supervisor needs.
     pub fn new(config: Config, mut files: Files) -> io::Result<Supervisor> {
         // The watchdog's thread starts first, so that it is not tied to the processor.
-        let mut waiter = waiter::Waiter::new()?;
+        let mut waiter = linux::waiter::Waiter::new()?;
         let network = network::Network::new()?;
         let trace = trace::Trace::new(files.trace.take());
-        let spawner = spawn::Spawner::new(&mut waiter, &files.directory, trace.is_some())?;
-        let temporary = temporary::Temporary::new(&files, spawner.has_namespaces)?;
+        let spawner = start::spawn::Spawner::new(&mut waiter, &files.directory, trace.is_some())?;
+        let temporary = files::temporary::Temporary::new(&files, spawner.has_namespaces)?;
         Ok(Supervisor {
             config,
             now: 0,
@@ -223,21 +197,21 @@ impl Supervisor {
             groups: BTreeMap::new(),
             created: 0,
             pids: BTreeSet::new(),
-            scheduler: scheduler::Scheduler::default(),
-            timers: timers::Timers::default(),
-            mailbox: mailbox::Mailbox::new(&network.name("mailbox"))?,
+            scheduler: schedule::scheduler::Scheduler::default(),
+            timers: emulation::timers::Timers::default(),
+            mailbox: emulation::mailbox::Mailbox::new(&network.name("mailbox"))?,
             network,
-            file_times: file_times::FileTimes::new(),
-            leftovers: leftovers::Leftovers::new(temporary.shared()),
-            disks: disks::Disks::default(),
-            rescue: rescue::Rescue::default(),
+            file_times: files::file_times::FileTimes::new(),
+            leftovers: files::leftovers::Leftovers::new(temporary.shared()),
+            disks: files::disks::Disks::default(),
+            rescue: files::rescue::Rescue::default(),
             temporary,
             waiter,
             spawner,
             trace,
             events: VecDeque::new(),
             caveats: BTreeSet::new(),
-            _pin: pinning::Pin::new(),
+            _pin: linux::pinning::Pin::new(),
             _not_send: PhantomData,
         })
     }

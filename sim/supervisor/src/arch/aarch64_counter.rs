@@ -2,9 +2,9 @@
 //! bytes, so it can be found in the code sections of a file, and replaced with an undefined one in the program's
 //! memory.
 
-use crate::memory::Mapping;
-use crate::raw::Address;
-use crate::tracee::Tracee;
+use crate::linux::memory::Mapping;
+use crate::linux::raw::Address;
+use crate::linux::tracee::Tracee;
 use object::{Object, ObjectSection, SectionKind};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

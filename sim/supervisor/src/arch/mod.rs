@@ -1,7 +1,7 @@
 //! Everything that depends on the processor: registers, machine code, and how its cycle counter is intercepted. The
 //! files for the two processors have the same items.
 //!
-//! Both have machine code that replaces the functions of the vDSO. It reads the words of [`crate::clock_page`], which
+//! Both have machine code that replaces the functions of the vDSO. It reads the words of [`crate::linux::clock_page`], which
 //! lie [`PAGE`] bytes after its beginning.
 
 #[cfg(target_arch = "aarch64")]
@@ -18,7 +18,7 @@ pub use aarch64_counter::trap_counter_reads;
 #[cfg(target_arch = "x86_64")]
 pub use x86_64::*;
 
-use crate::raw::Address;
+use crate::linux::raw::Address;
 
 // SAFETY: the assembly for each processor defines the symbol as read-only data of exactly this size.
 unsafe extern "C" {

@@ -1,8 +1,8 @@
 //! The registers and the machine code of x86-64.
 
-use crate::clock_page as page;
-use crate::raw::{Address, RawCall};
-use crate::tracee::{Gone, SignalInfo, Tracee};
+use crate::linux::clock_page as page;
+use crate::linux::raw::{Address, RawCall};
+use crate::linux::tracee::{Gone, SignalInfo, Tracee};
 use libc::user_regs_struct;
 
 /// The instruction `syscall`.

@@ -1,7 +1,7 @@
 //! Reads and writes the addresses of sockets in a program's memory.
 
 use super::call::{GivenAddress, SizedResult};
-use crate::tracee::Tracee;
+use crate::linux::tracee::Tracee;
 use nix::errno::Errno;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 

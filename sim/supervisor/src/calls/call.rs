@@ -1,8 +1,8 @@
 //! The system calls that the supervisor handles, with their arguments. Calls that differ only in form are one variant.
 
-use crate::clocks::{Timeout, Unit};
-use crate::raw::{Address, FdNumber};
-use crate::tracee::Tracee;
+use crate::linux::raw::{Address, FdNumber};
+use crate::linux::tracee::Tracee;
+use crate::state::clocks::{Timeout, Unit};
 use nix::errno::Errno;
 
 #[derive(Copy, Clone)]

@@ -3,9 +3,9 @@
 
 use super::call::ChildWait;
 use super::outcome::{Handled, Outcome};
-use crate::raw::{Address, raw_call};
+use crate::linux::raw::{Address, raw_call};
+use crate::linux::tracee::{SignalInfo, field};
 use crate::state::{JobChange, Next, Thread, Wait};
-use crate::tracee::{SignalInfo, field};
 use crate::{NEVER, Supervisor};
 use std::mem::offset_of;
 
@@ -76,8 +76,9 @@ impl Supervisor {
 
     /// Returns the id of a child that has stopped or continued, if `options` ask for that.
     fn take_job_change(&mut self, thread: &Thread, wanted: Wanted, options: i32) -> Option<(i32, JobChange)> {
-        let group_of =
-            |tracee: crate::tracee::Tracee| field(&tracee.procfs("status"), "NSpgid")?.parse::<i32>().ok();
+        let group_of = |tracee: crate::linux::tracee::Tracee| {
+            field(&tracee.procfs("status"), "NSpgid")?.parse::<i32>().ok()
+        };
         for child in self.processes.values_mut().filter(|child| child.parent == Some(thread.process)) {
             let Some(change) = child.unreported else { continue };
             let option = if change == JobChange::Continued { libc::WCONTINUED } else { libc::WSTOPPED };

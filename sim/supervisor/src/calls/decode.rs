@@ -2,8 +2,8 @@
 
 use super::call::*;
 use crate::arch;
-use crate::clocks::{Timeout, Unit};
-use crate::raw::{Address, Arguments, FdNumber, RawCall};
+use crate::linux::raw::{Address, Arguments, FdNumber, RawCall};
+use crate::state::clocks::{Timeout, Unit};
 use nix::errno::Errno;
 
 const F_SETSIG: i32 = 10;

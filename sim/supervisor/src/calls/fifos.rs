@@ -2,7 +2,7 @@
 //! whether that end is open, and to keep it open while the kernel executes the thread's call.
 
 use super::outcome::{Failed, Handled, Outcome};
-use crate::descriptors::{Descriptor, Fd, Kind};
+use crate::state::descriptors::{Descriptor, Fd, Kind};
 use crate::state::{FileId, Next, Thread, Wait};
 use crate::{NEVER, Supervisor, Time};
 use nix::errno::Errno;

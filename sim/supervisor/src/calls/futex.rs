@@ -2,12 +2,12 @@
 
 use super::call::Futex;
 use super::outcome::{Failed, Handled, Outcome, error};
-use crate::caveat::Caveat;
-use crate::clocks::{Clock, Timeout, Unit};
-use crate::memory::SMALLEST_PAGE;
-use crate::raw::Address;
+use crate::linux::memory::SMALLEST_PAGE;
+use crate::linux::raw::Address;
+use crate::linux::tracee::Tracee;
+use crate::state::caveat::Caveat;
+use crate::state::clocks::{Clock, Timeout, Unit};
 use crate::state::{FutexWait, Next, Thread, Wait};
-use crate::tracee::Tracee;
 use crate::{NEVER, Supervisor, Time};
 use libc::{FUTEX_OWNER_DIED, FUTEX_TID_MASK, FUTEX_WAITERS};
 use nix::errno::Errno;

@@ -3,11 +3,11 @@
 
 use super::call::{Buffers, Direction, MessageHeader, Transfer};
 use super::outcome::{Failed, Handled, Outcome, error};
-use crate::clocks::{Clock, NANOS_PER_SECOND, after};
-use crate::descriptors::{Descriptor, Kind, poll};
-use crate::raw::{Address, FdNumber};
+use crate::linux::raw::{Address, FdNumber};
+use crate::linux::tracee::Gone;
+use crate::state::clocks::{Clock, NANOS_PER_SECOND, after};
+use crate::state::descriptors::{Descriptor, Kind, poll};
 use crate::state::{FileId, Next, Thread, Wait};
-use crate::tracee::Gone;
 use crate::{Event, NEVER, Supervisor, Time};
 use nix::errno::Errno;
 use nix::fcntl::OFlag;

@@ -3,8 +3,8 @@
 
 use super::call::LockCall;
 use super::outcome::{Failed, Handled, Outcome, error, is_error};
-use crate::clocks::Clock;
-use crate::raw::{Address, FdNumber, RawCall, raw_call};
+use crate::linux::raw::{Address, FdNumber, RawCall, raw_call};
+use crate::state::clocks::Clock;
 use crate::state::{Next, ProcessId, Thread, Wait};
 use crate::{Supervisor, Time};
 use nix::errno::Errno;

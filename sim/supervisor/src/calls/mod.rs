@@ -30,12 +30,12 @@ pub use call::{Buffers, Call, Direction, PathCall, SocketCall};
 pub use decode::{FCNTL_COMMANDS, IOCTL_REQUESTS};
 pub use outcome::Outcome;
 
-use crate::caveat::Caveat;
-use crate::clocks::Unit;
-use crate::descriptors::Kind;
-use crate::raw::FdNumber;
+use crate::linux::raw::FdNumber;
+use crate::linux::tracee::Gone;
+use crate::state::caveat::Caveat;
+use crate::state::clocks::Unit;
+use crate::state::descriptors::Kind;
 use crate::state::{Next, Thread, Wait};
-use crate::tracee::Gone;
 use crate::{NEVER, Supervisor, arch};
 use nix::errno::Errno;
 use outcome::{Failed, Handled, error};
@@ -116,7 +116,7 @@ impl Supervisor {
                 self.set_deadline(thread, timeout)?;
                 if is_new {
                     thread.call.deadline =
-                        thread.call.deadline.map(|at| crate::stalls::end_of_epoll(self.now, at));
+                        thread.call.deadline.map(|at| crate::state::stalls::end_of_epoll(self.now, at));
                 }
                 self.epoll_wait(thread, fd, events, most, thread.tracee.optional_word(mask)?)
             }

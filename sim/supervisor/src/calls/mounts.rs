@@ -1,4 +1,4 @@
-//! Hides the mounts of [`crate::temporary`]. The kernel refuses to rename or link from one mount to another, and to
+//! Hides the mounts of [`crate::files::temporary`]. The kernel refuses to rename or link from one mount to another, and to
 //! remove a mount point. Without those mounts the call could have succeeded, so the supervisor makes it instead.
 //!
 //! Each function takes the error with which the kernel has ended the thread's call, and returns the call's result.
@@ -6,10 +6,10 @@
 use super::outcome::is_error;
 use super::paths::canonical;
 use crate::Supervisor;
-use crate::rescue::rename;
+use crate::files::rescue::rename;
+use crate::files::temporary::remove_entry;
+use crate::linux::tracee::{Gone, field};
 use crate::state::{FileId, Thread};
-use crate::temporary::remove_entry;
-use crate::tracee::{Gone, field};
 use nix::errno::Errno;
 use nix::unistd::geteuid;
 use std::io;

@@ -5,9 +5,9 @@
 use super::call::SizedResult;
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::descriptors::Fd;
+use crate::linux::raw::Address;
 use crate::network::{Socket, State};
-use crate::raw::Address;
+use crate::state::descriptors::Fd;
 use crate::state::{Next, Thread};
 use nix::errno::Errno;
 use nix::sys::socket::{self, AddressFamily, SockFlag, SockType};

@@ -1,9 +1,9 @@
 //! What the handler of a call returns.
 
-use crate::caveat::Caveat;
-use crate::clocks::Timeout;
+use crate::linux::tracee::Gone;
+use crate::state::caveat::Caveat;
+use crate::state::clocks::Timeout;
 use crate::state::{Next, Thread, Wait};
-use crate::tracee::Gone;
 use crate::{Supervisor, Time};
 use nix::errno::Errno;
 

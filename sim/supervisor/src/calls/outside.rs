@@ -4,12 +4,12 @@
 use super::call::{Direction, GivenAddress};
 use super::outcome::{Failed, Handled, Outcome};
 use super::tables::move_onto;
-use crate::caveat::{Caveat, Server};
-use crate::descriptors::{Descriptor, Kind};
+use crate::linux::raw::{FdNumber, raw_call};
+use crate::linux::tracee::Tracee;
 use crate::network::is_of_this_machine;
-use crate::raw::{FdNumber, raw_call};
+use crate::state::caveat::{Caveat, OutsideServer};
+use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
-use crate::tracee::Tracee;
 use crate::{Event, Supervisor};
 use nix::errno::Errno;
 use nix::sys::socket::{self, SockType, SockaddrStorage, getsockopt, sockopt};
@@ -42,13 +42,13 @@ impl Supervisor {
         peer: SocketAddr,
     ) -> Handled {
         if self.config.is_isolated {
-            self.caveats.insert(Caveat::Isolated(Server::Internet(peer)));
+            self.caveats.insert(Caveat::Isolated(OutsideServer::Internet(peer)));
             let descriptor = self.copied_descriptor(thread, fd)?;
             return Ok(self.refuse_connection(inode, &descriptor));
         }
         // On this machine, the refusal by a closed port comes at once, and is no use of a server.
         if !is_of_this_machine(peer.ip()) {
-            self.note_server(Server::Internet(peer));
+            self.note_server(OutsideServer::Internet(peer));
         }
         let family = if self.network.socket(inode).is_v6 { libc::AF_INET6 } else { libc::AF_INET };
         let (real_inode, real) = self.replace_socket(thread, fd, inode, family)?;
@@ -154,25 +154,25 @@ impl Supervisor {
     }
 
     /// Returns the server outside the run to which a real socket is connected, if it can be expected to answer.
-    fn answering_server(&self, socket: &Descriptor) -> Option<Server> {
+    fn answering_server(&self, socket: &Descriptor) -> Option<OutsideServer> {
         let peer: SockaddrStorage = socket::getpeername(socket.fd().raw()).ok()?;
         let is_stream = getsockopt(socket.fd(), sockopt::SockType) == Ok(SockType::Stream);
         if let Some(address) = internet_address(&peer) {
             // Other datagrams, such as metrics, usually get no answer.
-            return (is_stream || address.port() == DNS_PORT).then_some(Server::Internet(address));
+            return (is_stream || address.port() == DNS_PORT).then_some(OutsideServer::Internet(address));
         }
         let name = peer.as_unix_addr()?;
         let process = getsockopt(socket.fd(), sockopt::PeerCredentials).ok()?.pid();
         if !is_stream || self.pids.contains(&process) {
             return None;
         }
-        Some(Server::Unix(match name.as_abstract() {
+        Some(OutsideServer::Unix(match name.as_abstract() {
             Some(name) => format!("@{}", String::from_utf8_lossy(name)),
             None => name.to_string(),
         }))
     }
 
-    pub(super) fn note_server(&mut self, server: Server) {
+    pub(super) fn note_server(&mut self, server: OutsideServer) {
         if self.caveats.insert(Caveat::Outside(server.clone())) {
             self.events.push_back(Event::Outside(server));
         }

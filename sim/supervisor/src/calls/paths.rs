@@ -4,12 +4,12 @@
 use super::call::{Change, PathAt, PathCall};
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::caveat::Caveat;
-use crate::clocks::{Clock, Unit};
-use crate::descriptors::Kind;
-use crate::raw::{Address, FdNumber};
+use crate::linux::raw::{Address, FdNumber};
+use crate::linux::tracee::Tracee;
+use crate::state::caveat::Caveat;
+use crate::state::clocks::{Clock, Unit};
+use crate::state::descriptors::Kind;
 use crate::state::{FileId, Next, Thread};
-use crate::tracee::Tracee;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::ErrorKind;

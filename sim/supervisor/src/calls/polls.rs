@@ -2,11 +2,11 @@
 
 use super::call::Call;
 use super::outcome::{Failed, Handled, Outcome};
-use crate::clocks::Timeout;
-use crate::descriptors::{Descriptor, poll};
-use crate::raw::{Address, FdNumber, RawCall};
+use crate::linux::raw::{Address, FdNumber, RawCall};
+use crate::linux::tracee::{Gone, field};
+use crate::state::clocks::Timeout;
+use crate::state::descriptors::{Descriptor, poll};
 use crate::state::{Next, Thread, Wait};
-use crate::tracee::{Gone, field};
 use crate::{NEVER, Supervisor};
 use nix::errno::Errno;
 use std::mem::offset_of;

@@ -4,8 +4,8 @@ use super::call::Buffers;
 use super::outcome::{Failed, Handled, Outcome};
 use super::system::MEMORY;
 use crate::Supervisor;
-use crate::clocks::{Clock, NANOS_PER_SECOND};
-use crate::raw::FdNumber;
+use crate::linux::raw::FdNumber;
+use crate::state::clocks::{Clock, NANOS_PER_SECOND};
 use crate::state::{Next, Thread};
 use nix::unistd::{Whence, lseek};
 

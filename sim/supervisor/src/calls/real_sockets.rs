@@ -9,12 +9,12 @@ use super::outside::internet_address;
 use super::paths::reachable;
 use super::tcp::sender_of;
 use crate::Supervisor;
-use crate::caveat::{Caveat, Server};
-use crate::descriptors::Descriptor;
+use crate::linux::raw::FdNumber;
+use crate::linux::tracee::Gone;
 use crate::network::{UnixName, is_of_this_machine};
-use crate::raw::FdNumber;
+use crate::state::caveat::{Caveat, OutsideServer};
+use crate::state::descriptors::Descriptor;
 use crate::state::{FileId, Next, Thread};
-use crate::tracee::Gone;
 use nix::errno::Errno;
 use nix::sys::socket::{self, SockType, SockaddrStorage, getsockopt, sockopt};
 use std::ffi::OsStr;
@@ -186,7 +186,7 @@ impl Supervisor {
                             translations.push(Translation { address, real_port });
                             None
                         }
-                        None => Some(Server::Internet(peer)),
+                        None => Some(OutsideServer::Internet(peer)),
                     }
                 }
                 Named::Path(name) if self.config.is_isolated => {
@@ -194,10 +194,10 @@ impl Supervisor {
                     let file =
                         path_of(thread, &name).metadata().map(|file| UnixName::File(FileId::of(&file)));
                     let is_foreign = file.is_ok_and(|file| !self.network.unix_names.contains(&file));
-                    is_foreign.then(|| Server::Unix(String::from_utf8_lossy(&name).into_owned()))
+                    is_foreign.then(|| OutsideServer::Unix(String::from_utf8_lossy(&name).into_owned()))
                 }
                 Named::Abstract(name) => {
-                    let server = Server::Unix(format!("@{}", String::from_utf8_lossy(&name)));
+                    let server = OutsideServer::Unix(format!("@{}", String::from_utf8_lossy(&name)));
                     (!self.network.unix_names.contains(&UnixName::Abstract(name))).then_some(server)
                 }
                 Named::Path(_) | Named::Other => None,

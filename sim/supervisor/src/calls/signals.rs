@@ -2,11 +2,11 @@
 
 use super::call::{Buffers, SignalCall};
 use super::outcome::{Failed, Handled, Outcome, is_error};
-use crate::descriptors::Kind;
-use crate::raw::{Address, FdNumber, raw_call};
-use crate::signals::SET_SIZE;
+use crate::emulation::signals::SET_SIZE;
+use crate::linux::raw::{Address, FdNumber, raw_call};
+use crate::linux::tracee::{Gone, SignalInfo};
+use crate::state::descriptors::Kind;
 use crate::state::{Next, ProcessId, Thread, Wait};
-use crate::tracee::{Gone, SignalInfo};
 use crate::{NEVER, Supervisor};
 use nix::errno::Errno;
 use std::cell::Cell;

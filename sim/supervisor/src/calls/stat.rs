@@ -2,9 +2,9 @@
 
 use super::outcome::{Handled, Outcome};
 use crate::Supervisor;
-use crate::clocks::{Clock, NANOS_PER_SECOND, Unit};
-use crate::file_times::RealState;
-use crate::raw::Address;
+use crate::files::file_times::RealState;
+use crate::linux::raw::Address;
+use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit};
 use crate::state::{FileId, Next, Thread};
 use std::mem::offset_of;
 

@@ -5,9 +5,9 @@ use super::io::total_of;
 use super::outcome::{Failed, Handled, Outcome};
 use super::paths::reachable;
 use crate::Supervisor;
-use crate::raw::FdNumber;
+use crate::linux::raw::FdNumber;
+use crate::linux::tracee::field;
 use crate::state::{FileId, Next, Thread};
-use crate::tracee::field;
 use std::path::{Path, PathBuf};
 
 fn path_of(thread: &Thread, fd: FdNumber) -> PathBuf {

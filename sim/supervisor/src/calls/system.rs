@@ -5,8 +5,8 @@
 use super::call::MachineCall;
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::clocks::{Clock, NANOS_PER_SECOND, Unit};
-use crate::raw::Address;
+use crate::linux::raw::Address;
+use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit};
 use crate::state::{Next, Thread};
 use nix::errno::Errno;
 use std::mem::offset_of;

@@ -2,11 +2,11 @@
 
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::descriptors::{Descriptor, Kind};
-use crate::injection::Caller;
-use crate::raw::{FdNumber, raw_call};
+use crate::emulation::injection::Caller;
+use crate::linux::raw::{FdNumber, raw_call};
+use crate::linux::tracee::Gone;
+use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
-use crate::tracee::Gone;
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
 use std::rc::Rc;

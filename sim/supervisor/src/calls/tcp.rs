@@ -5,11 +5,11 @@ use super::call::{Buffers, Direction, MessageHeader, SizedResult, SocketCall, Tr
 use super::io::has_only_bytes;
 use super::options::inherit_options;
 use super::outcome::{Failed, Handled, Outcome, error};
-use crate::descriptors::{Descriptor, Kind};
+use crate::linux::raw::{FdNumber, raw_call};
+use crate::linux::tracee::Gone;
 use crate::network::{Binding, Link, Route, Socket, State, is_of_this_machine};
-use crate::raw::{FdNumber, raw_call};
+use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
-use crate::tracee::Gone;
 use crate::{Event, Supervisor, Time};
 use nix::errno::Errno;
 use nix::sys::socket::{self, Backlog, UnixAddr, getsockopt, sockopt};

@@ -3,8 +3,8 @@
 use super::call::ClockCall;
 use super::outcome::{Failed, Handled, Outcome, error};
 use crate::Supervisor;
-use crate::clocks::{Clock, NANOS_PER_SECOND, Unit, after};
-use crate::raw::Address;
+use crate::linux::raw::Address;
+use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit, after};
 use crate::state::{Next, Thread, Wait};
 use nix::errno::Errno;
 use std::mem::offset_of;

@@ -3,11 +3,11 @@
 use super::call::{Settings, TimerCall};
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::clocks::{Clock, NANOS_PER_SECOND, Unit};
-use crate::descriptors::Kind;
-use crate::raw::{Address, FdNumber};
+use crate::emulation::timers::{Action, PosixTimer, Timer};
+use crate::linux::raw::{Address, FdNumber};
+use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit};
+use crate::state::descriptors::Kind;
 use crate::state::{Next, Thread};
-use crate::timers::{Action, PosixTimer, Timer};
 use nix::errno::Errno;
 use std::rc::Rc;
 

@@ -4,7 +4,7 @@
 //! - After one side has closed, the other reads the end of the stream. Its first write succeeds, and later ones fail.
 //! - If a side closes without having read everything, the other gets ECONNRESET.
 
-use crate::descriptors::{Descriptor, Fd, poll};
+use crate::state::descriptors::{Descriptor, Fd, poll};
 use crate::{Event, NEVER, Time};
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, Shutdown, getsockopt, recv, send, shutdown, sockopt};

@@ -12,8 +12,8 @@ mod udp;
 pub use connections::ConnectionId;
 pub use ports::{Binding, Route, is_of_this_machine};
 
-use crate::descriptors::{Descriptor, Fd};
-use crate::random::real_random;
+use crate::state::descriptors::{Descriptor, Fd};
+use crate::state::random::real_random;
 use crate::state::{ContainerId, FileId, ProcessId};
 use nix::errno::Errno;
 use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, UnixAddr, getsockopt, sockopt};

@@ -1,7 +1,7 @@
 //! The connections to servers outside the run. Those answer in real time, so the clock must wait for them.
 
 use crate::Time;
-use crate::descriptors::{Descriptor, poll};
+use crate::state::descriptors::{Descriptor, poll};
 use std::rc::{Rc, Weak};
 use std::time::{Duration, Instant};
 

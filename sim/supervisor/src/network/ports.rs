@@ -2,8 +2,8 @@
 //! one at that address, and otherwise those of the others in turn.
 
 use super::unix_socket;
-use crate::descriptors::Fd;
 use crate::state::ContainerId;
+use crate::state::descriptors::Fd;
 use nix::errno::Errno;
 use nix::sys::socket::{self, UnixAddr};
 use std::collections::BTreeMap;

@@ -9,8 +9,8 @@ pub use compare::{Difference, first_difference};
 
 use crate::Supervisor;
 use crate::calls::{Buffers, Call};
+use crate::linux::tracee::Gone;
 use crate::state::{Next, Thread};
-use crate::tracee::Gone;
 use line::Line;
 use nix::errno::Errno;
 use std::collections::BTreeMap;

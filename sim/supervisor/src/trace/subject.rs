@@ -2,9 +2,9 @@
 
 use crate::Supervisor;
 use crate::calls::{Buffers, Call, Direction, PathCall, SocketCall};
-use crate::descriptors::Kind;
-use crate::raw::{Address, FdNumber};
+use crate::linux::raw::{Address, FdNumber};
 use crate::state::Thread;
+use crate::state::descriptors::Kind;
 
 pub struct Subject {
     /// The name of the call, with its file or socket.

@@ -17,7 +17,7 @@ mod trace;
 
 use std::sync::LazyLock;
 use supervisor::{
-    Caveat, Command, Config, ContainerId, Event, Exit, Files, GroupId, Server, Supervisor, Time,
+    Caveat, Command, Config, ContainerId, Event, Exit, Files, GroupId, OutsideServer, Supervisor, Time,
 };
 
 const SECOND: Time = 1_000_000;

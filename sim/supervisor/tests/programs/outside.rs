@@ -18,9 +18,9 @@ fn check_outside(request: usize, code: &str) {
         peer.write_all(b"pong").unwrap();
     });
     let mut run = Run::start(CONFIG, &python(&code.replace("PORT", &address.port().to_string())));
-    assert_eq!(run.next(LIMIT), Some(Event::Outside(Server::Internet(address))));
+    assert_eq!(run.next(LIMIT), Some(Event::Outside(OutsideServer::Internet(address))));
     assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "b'pong'"));
-    assert_eq!(run.caveats(), [Caveat::Outside(Server::Internet(address))]);
+    assert_eq!(run.caveats(), [Caveat::Outside(OutsideServer::Internet(address))]);
 }
 
 #[test]
@@ -82,8 +82,10 @@ fn an_isolated_run_reaches_no_server_outside() {
     let mut run = Run::start(ISOLATED, &python(&code));
     assert_eq!(run.finish(), Exit::Code(0));
     assert_eq!(run.output.matches("ECONNREFUSED").count(), 5, "{}", run.output);
-    for server in
-        addresses.map(Server::Internet).into_iter().chain([Server::Unix(path.display().to_string())])
+    for server in addresses
+        .map(OutsideServer::Internet)
+        .into_iter()
+        .chain([OutsideServer::Unix(path.display().to_string())])
     {
         assert!(run.caveats().contains(&Caveat::Isolated(server)));
     }

@@ -1,0 +1,5 @@
+//! Decides which thread runs, runs it, and follows the creation and the end of threads and processes.
+
+pub mod lifecycle;
+pub mod scheduler;
+pub mod turns;

@@ -1,0 +1,51 @@
+//! The seccomp filter, which stops a thread before each call that the supervisor handles.
+
+use crate::arch;
+use crate::calls::{Call, FCNTL_COMMANDS, IOCTL_REQUESTS};
+use crate::linux::raw::RawCall;
+use crate::trace::OBSERVED_CALLS;
+use seccompiler::SeccompCmpArgLen::Dword;
+use seccompiler::SeccompCmpOp::{Eq, MaskedEq};
+use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule};
+use std::collections::BTreeMap;
+
+/// No system call has a higher number.
+const HIGHEST_NUMBER: i64 = 511;
+
+/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows.
+pub fn program(is_traced: bool) -> Result<BpfProgram, BackendError> {
+    // A call without rules always stops.
+    let mut rules = BTreeMap::new();
+    for number in 0..=HIGHEST_NUMBER {
+        let is_observed = is_traced && OBSERVED_CALLS.contains(&number);
+        if is_observed || Call::of(RawCall::new(number, &[])).is_some() {
+            rules.insert(number, Vec::new());
+        }
+    }
+    for (number, conditions) in conditional_stops()? {
+        let any: Result<_, _> =
+            conditions.into_iter().map(|condition| SeccompRule::new(vec![condition])).collect();
+        rules.insert(number, any?);
+    }
+    SeccompFilter::new(rules, SeccompAction::Allow, SeccompAction::Trace(0), arch::SECCOMP)?.try_into()
+}
+
+/// Returns the calls that stop only if one of some conditions holds. Otherwise they cannot wait, and change nothing
+/// that the supervisor keeps track of.
+fn conditional_stops() -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError> {
+    let is = |argument, value: u32| SeccompCondition::new(argument, Dword, Eq, value.into());
+    let mut all = vec![
+        (libc::SYS_rt_sigaction, vec![is(0, arch::COUNTER_SIGNAL as u32)?]),
+        (
+            libc::SYS_fcntl,
+            FCNTL_COMMANDS.iter().map(|command| is(1, *command as u32)).collect::<Result<_, _>>()?,
+        ),
+        (libc::SYS_ioctl, IOCTL_REQUESTS.iter().map(|request| is(1, *request)).collect::<Result<_, _>>()?),
+        (libc::SYS_prctl, vec![is(0, libc::PR_SET_DUMPABLE as u32)?]),
+    ];
+    if arch::TRAP_COUNTER.is_none() {
+        let executable = libc::PROT_EXEC as u64;
+        all.push((libc::SYS_mmap, vec![SeccompCondition::new(2, Dword, MaskedEq(executable), executable)?]));
+    }
+    Ok(all)
+}

@@ -1,0 +1,5 @@
+//! Starts a command as a traced process, and prepares each program that is executed.
+
+pub mod exec;
+pub mod filter;
+pub mod spawn;
