@@ -28,7 +28,16 @@
 )]
 
 // The parts, from the lowest to the highest. A part imports only from those before it.
-mod tools;
+#[cfg(feature = "cli")]
+mod formats;
+
+mod analysis;
+
+#[cfg(feature = "cli")]
+mod new;
+
+#[cfg(feature = "cli")]
+mod report;
 
 #[cfg(feature = "cli")]
 mod host;

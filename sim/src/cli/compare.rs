@@ -1,22 +1,48 @@
 //! `trial compare`: compares recordings of real clusters with the simulated cluster.
 
-use super::args::Compare;
+use super::files::files_with_extensions;
 use super::out::Out;
-use super::run::files_with_extensions;
-use super::{Outcome, jobs};
-use crate::tools::recording::compare::{Comparison, compare as play, show};
-use crate::tools::recording::file::{LARGEST, Recording};
-use crate::tools::recording::group_cases::GroupCase;
-use crate::tools::recording::log_cases::CaseFile;
-use crate::tools::recording::report;
-use crate::tools::recording::share_cases::ShareCase;
+use super::outcome::CommandOutcome;
+use crate::analysis::recording::compare::{Comparison, compare as play, show};
+use crate::analysis::recording::file::{LARGEST, Recording};
+use crate::analysis::recording::group_cases::GroupCase;
+use crate::analysis::recording::log_cases::CaseFile;
+use crate::analysis::recording::report;
+use crate::analysis::recording::share_cases::ShareCase;
+use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
+use simulator::search::jobs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+/// Compare the simulator with recordings of real clusters.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial compare sim/vectors/clusters
+  trial compare sim/vectors/clusters/2.8.2/leader-killed.json
+
+A recording lists the steps of a test on a real Kafka cluster, and the cluster's state after each step. `compare` \
+repeats the steps in a simulated cluster of the same release, and checks that the states are equal.
+If a step has a race condition, Trial makes it end as it did in the real cluster, and reports this.
+If a recording needs a Kafka feature that Trial does not simulate, it is counted but not replayed.
+A .jsonl file is another kind of recording: retention and compaction tests that were run on Kafka's own log \
+classes.
+docs/internals/recordings.md describes the format of recordings, and what is compared.
+Exit codes: 0 the simulation matches all recordings, 1 a recording differs or needs a feature that is not \
+simulated, 2 bad input.")]
+pub struct CompareArguments {
+    /// Recording files, or directories of recording files.
+    #[arg(required = true, value_name = "RECORDING")]
+    pub recordings: Vec<PathBuf>,
+    /// Only print the simulated cluster's state after each recorded step; do not compare it with the real cluster's
+    /// state. Without this option, Trial forces each race condition to end as it did in the real cluster.
+    #[arg(long)]
+    pub show: bool,
+}
+
 /// Runs `trial compare`. If one of several files cannot be read, the others are still replayed.
-pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn compare(arguments: &CompareArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let files = files_with_extensions(&arguments.recordings, "recording", &["json", "jsonl"])?;
     let (of_logs, of_clusters): (Vec<_>, Vec<_>) =
         files.into_iter().partition(|file| CaseFile::has_extension(file));
@@ -28,7 +54,7 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let logs_are_equal = compare_log_cases(&of_logs, out)?;
     let outcome = compare_clusters(&of_clusters, arguments, out)?;
-    Ok(if logs_are_equal { outcome } else { Outcome::Differs })
+    Ok(if logs_are_equal { outcome } else { CommandOutcome::Differs })
 }
 
 /// Replays the test cases that were recorded from Kafka's own classes. Returns whether the simulator
@@ -51,7 +77,11 @@ fn compare_log_cases(paths: &[PathBuf], out: &mut Out) -> Result<bool, Problem> 
 }
 
 /// Replays the recordings of real clusters.
-fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
+fn compare_clusters(
+    files: &[PathBuf],
+    arguments: &CompareArguments,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
     let (mut all, mut bad, mut count) = (Vec::new(), Vec::new(), Count::default());
     for file in files {
         let read = Source::read_as(file, "recording", LARGEST).and_then(|source| {
@@ -70,7 +100,7 @@ fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Re
         for recording in &all {
             out.text(&report::shown(recording, &show(recording)));
         }
-        return report_unreadable(bad, out).map_or(Ok(Outcome::AsExpected), Err);
+        return report_unreadable(bad, out).map_or(Ok(CommandOutcome::AsExpected), Err);
     }
     let mut printed = 0;
     jobs::in_order(
@@ -90,13 +120,13 @@ fn compare_clusters(files: &[PathBuf], arguments: &Compare, out: &mut Out) -> Re
     if let Some(problem) = report_unreadable(bad, out) {
         return Err(problem);
     }
-    Ok(if count.differ + count.need == 0 { Outcome::AsExpected } else { Outcome::Differs })
+    Ok(if count.differ + count.need == 0 { CommandOutcome::AsExpected } else { CommandOutcome::Differs })
 }
 
 /// Replays the requests that a real group coordinator has answered.
 fn compare_group_case(
     source: Arc<Source>,
-    arguments: &Compare,
+    arguments: &CompareArguments,
     count: &mut Count,
     out: &mut Out,
 ) -> Result<(), Problem> {

@@ -1,11 +1,11 @@
 //! `trial confirm`: reads the options, runs each scenario on both sides, and prints the comparison.
 
-use super::args::Format;
-use super::options::{Overrides, Which, Workers};
+use super::files::files_of;
+use super::interrupt;
+use super::options::{Format, Overrides, Which, Workers};
 use super::out::Out;
-use super::run::files_of;
-use super::{Outcome, interrupt, jobs};
-use crate::harness::confirm::{Build, Case, Installation, RealRun, Row, prepare};
+use super::outcome::CommandOutcome;
+use crate::harness::confirm::{Build, ConfirmedCase, Installation, RealRun, Row, prepare};
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};
@@ -13,6 +13,7 @@ use simulator::observers::trace::layout::{abbreviated, harmless, table};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{first_era, seed_of};
 use simulator::scenarios::{eras, parse};
+use simulator::search::jobs;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::io::{self, ErrorKind};
@@ -33,7 +34,7 @@ const LONGEST_CELL: usize = 400;
 Without --check, the command needs Linux, the JDK of Java 17, and Maven or --kafka. It keeps each release in \
 ~/.cache/trial, or below XDG_CACHE_HOME. --rule changes only Trial's side.
 Exit codes: 0 confirmed, 1 the results differ or a step was not reached, 2 a scenario cannot be run.")]
-pub struct Confirm {
+pub struct ConfirmArguments {
     /// Scenario files, directories of them, or names of built-in stories.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -71,7 +72,7 @@ struct Confirmation {
     kept: Option<PathBuf>,
 }
 
-pub fn confirm(arguments: &Confirm, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn confirm(arguments: &ConfirmArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let build = arguments.kafka.as_deref().map(Build::find).transpose()?;
     let asked = asked_era(arguments, build.as_ref(), out)?;
     let files = files_of(&arguments.files, "scenario")?;
@@ -106,7 +107,7 @@ pub fn confirm(arguments: &Confirm, out: &mut Out) -> Result<Outcome, Problem> {
                 &is_cancelled,
             );
             if is_cancelled() {
-                return Ok(Outcome::Interrupted);
+                return Ok(CommandOutcome::Interrupted);
             }
             entry.insert(prepared?);
         }
@@ -128,12 +129,12 @@ pub fn confirm(arguments: &Confirm, out: &mut Out) -> Result<Outcome, Problem> {
         true
     });
     if is_cancelled() && !has_differed {
-        return Ok(Outcome::Interrupted);
+        return Ok(CommandOutcome::Interrupted);
     }
     tally.finish("are confirmed", out)
 }
 
-fn asked_era(arguments: &Confirm, build: Option<&Build>, out: &Out) -> Result<Option<Era>, Problem> {
+fn asked_era(arguments: &ConfirmArguments, build: Option<&Build>, out: &Out) -> Result<Option<Era>, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let Some(Build { version, .. }) = build else { return Ok(asked) };
     match (asked, eras::read(version)) {
@@ -153,21 +154,25 @@ fn asked_era(arguments: &Confirm, build: Option<&Build>, out: &Out) -> Result<Op
     }
 }
 
-fn read_case(file: &Path, asked: Option<&Era>, arguments: &Confirm) -> Result<Case, Problem> {
+fn read_case(
+    file: &Path,
+    asked: Option<&Era>,
+    arguments: &ConfirmArguments,
+) -> Result<ConfirmedCase, Problem> {
     let ready = parse::read(file, asked, &arguments.overrides.rule)?;
     let era = first_era(&ready).clone();
     let seed = seed_of(&ready, arguments.which.seed);
-    Case::new(ready, era, seed)
+    ConfirmedCase::new(ready, era, seed)
 }
 
-fn name_of(case: &Case) -> &str {
+fn name_of(case: &ConfirmedCase) -> &str {
     &case.ready.parsed.source.name
 }
 
 fn run_case(
-    case: &Case,
+    case: &ConfirmedCase,
     installation: &Installation,
-    arguments: &Confirm,
+    arguments: &ConfirmArguments,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Confirmation, Problem> {
     let mut kept = None;
@@ -189,7 +194,7 @@ fn run_case(
 }
 
 /// Creates the directory for `--keep`, and never uses an existing one.
-fn new_directory(case: &Case) -> io::Result<PathBuf> {
+fn new_directory(case: &ConfirmedCase) -> io::Result<PathBuf> {
     std::fs::create_dir_all(KEPT)?;
     let stem = Path::new(name_of(case)).file_stem().unwrap_or_default().to_string_lossy();
     let mut number = 1;
@@ -202,7 +207,7 @@ fn new_directory(case: &Case) -> io::Result<PathBuf> {
     }
 }
 
-fn json_of_case(case: &Case) -> Value {
+fn json_of_case(case: &ConfirmedCase) -> Value {
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "scenario": name_of(case),
@@ -214,7 +219,7 @@ fn json_of_case(case: &Case) -> Value {
 
 impl Confirmation {
     /// Returns why the scenario is not confirmed.
-    fn objection(&self, case: &Case) -> Option<String> {
+    fn objection(&self, case: &ConfirmedCase) -> Option<String> {
         let differing =
             Vec::from_iter(self.rows.iter().filter(|row| row.agrees == Some(false)).map(|row| &*row.subject));
         let sides = [("in Trial", case.simulated()), ("on real Kafka", &self.real.facts)];
@@ -238,7 +243,7 @@ impl Confirmation {
         }
     }
 
-    fn text(&self, case: &Case) -> String {
+    fn text(&self, case: &ConfirmedCase) -> String {
         let mut rows = vec![vec![String::new(), "Trial".to_owned(), format!("Kafka {}", self.kafka)]];
         for row in &self.rows {
             let mark = if row.agrees == Some(false) { "DIFFERS" } else { "" };
@@ -269,7 +274,7 @@ impl Confirmation {
         }
     }
 
-    fn json(&self, case: &Case) -> Value {
+    fn json(&self, case: &ConfirmedCase) -> Value {
         let objection = self.objection(case);
         let mut object = json_of_case(case);
         object["kafka"] = self.kafka.as_str().into();
@@ -294,7 +299,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, case: &Case, confirmation: &Confirmation, out: &mut Out) {
+    fn add(&mut self, case: &ConfirmedCase, confirmation: &Confirmation, out: &mut Out) {
         self.passed += usize::from(confirmation.objection(case).is_none());
         match self.format {
             Format::Json => out.line(&confirmation.json(case).to_string()),
@@ -322,13 +327,13 @@ impl Tally {
         self.problems.push(problem);
     }
 
-    fn finish(mut self, passing: &str, out: &mut Out) -> Result<Outcome, Problem> {
+    fn finish(mut self, passing: &str, out: &mut Out) -> Result<CommandOutcome, Problem> {
         if self.files > 1 && self.format == Format::Text {
             out.line(&format!("{} of {} scenarios {passing}", self.passed, self.files));
         }
         match self.problems.len() {
-            0 if self.passed == self.files => Ok(Outcome::AsExpected),
-            0 => Ok(Outcome::Differs),
+            0 if self.passed == self.files => Ok(CommandOutcome::AsExpected),
+            0 => Ok(CommandOutcome::Differs),
             _ if self.files == 1 => Err(self.problems.remove(0)),
             count => Err(Problem::new(format!(
                 "{count} of {} scenarios cannot be played on real Kafka",

@@ -1,8 +1,8 @@
 //! `trial course`: lists the built-in scenarios by chapter, or finds what answers a question.
 
-use super::Outcome;
-use super::args::Format;
+use super::options::Format;
 use super::out::Out;
+use super::outcome::CommandOutcome;
 use clap::Args;
 use serde_json::json;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
@@ -27,7 +27,7 @@ use std::path::Path;
 `trial run NAME` runs a scenario. Every command that takes a FILE also takes the name of a built-in scenario.
 In JSON, the first object also has the matching `commands` and their `guides`. If no story matches, it has nothing else.
 Exit codes: 0 a story or a command matches, 2 nothing matches.")]
-pub struct Course {
+pub struct CourseArguments {
     /// What to search for: a question in plain words, a Kafka setting, a KIP, or the name of a chapter of scenarios.
     #[arg(value_name = "QUESTION")]
     pub question: Vec<String>,
@@ -40,7 +40,7 @@ pub struct Course {
 }
 
 /// Runs `trial course`.
-pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn course(arguments: &CourseArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let all = Story::all();
     let question = arguments.question.join(" ");
     let question = builtin::current_name(question.trim());
@@ -49,7 +49,7 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
         "" if arguments.all => all.iter().filter(|story| is_lesson(story.name)).collect(),
         "" => {
             out.text(&overview(&all));
-            return Ok(Outcome::AsExpected);
+            return Ok(CommandOutcome::AsExpected);
         }
         name => {
             let files = builtin::below(&Path::new(builtin::SCENARIOS).join(name));
@@ -67,7 +67,7 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     };
     if arguments.format == Format::Json {
         print_json(&found, out);
-        return Ok(Outcome::AsExpected);
+        return Ok(CommandOutcome::AsExpected);
     }
     let first_lessons = introductions(question.trim_end_matches('/'));
     if !first_lessons.is_empty() {
@@ -78,7 +78,7 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
         let first = first_lessons.first().unwrap_or(&best.name);
         out.line(&format!("`trial run {first}` prints the first story in this list."));
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Returns the stories with these names, in the same order.

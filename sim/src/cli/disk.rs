@@ -1,21 +1,20 @@
 //! `trial disk`: lists the files of brokers at some time of a run, or shows a lookup through a partition's indexes.
 
-use super::Outcome;
-use super::args::Format;
+use super::identity::identity;
 use super::one_run::{OneRun, json_of_run, last_line};
+use super::options::Format;
 use super::out::Out;
-use super::run::identity;
-use crate::tools::inspect::listing::{Directory, Sizes, directories, wall_clock};
-use crate::tools::inspect::log_dirs::{LogDirectory, log_directories};
-use crate::tools::inspect::lookup;
-use crate::tools::inspect::snapshot::Snapshot;
+use super::outcome::CommandOutcome;
+use crate::analysis::inspect::listing::{Directory, Sizes, directories, wall_clock};
+use crate::analysis::inspect::log_dirs::{LogDirectory, log_directories};
+use crate::analysis::inspect::lookup;
+use crate::analysis::inspect::snapshot::Snapshot;
 use clap::Args;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::time::Time;
 use serde_json::json;
 use simulator::base::nodes::Status;
-use simulator::observers::trace::layout::counted;
-use simulator::observers::trace::layout::{few, table};
+use simulator::observers::trace::layout::{counted, few, table};
 use simulator::scenarios::problem::{Problem, list};
 use simulator::scenarios::words::Span;
 use simulator::simulation::World;
@@ -32,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 Sizes are in bytes. `flushed` bytes are on the disk, and `cached` bytes are only in the page cache. `deleted` bytes \
 still take up space: .deleted files, -delete directories, and batches below the log start offset.
 Exit codes: 0 the disks are listed (even if the run violates a property), 2 bad input.")]
-pub struct Disk {
+pub struct DiskArguments {
     /// The run to inspect.
     #[command(flatten)]
     pub run: OneRun,
@@ -87,7 +86,7 @@ struct Listed<'a> {
 }
 
 /// Runs `trial disk`.
-pub fn disk(arguments: &Disk, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn disk(arguments: &DiskArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let (ready, era, seed) = arguments.run.read(out)?;
     // Event times are printed in whole milliseconds, but the simulation's clock counts microseconds. If `--at` is a
     // whole millisecond, run to the end of that millisecond. The run then includes every event that is printed with
@@ -157,7 +156,7 @@ pub fn disk(arguments: &Disk, out: &mut Out) -> Result<Outcome, Problem> {
     if arguments.format == Format::Text {
         out.line(&last_line(&ready, &result));
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Returns all brokers, or only the one with the id `wanted`.
@@ -174,7 +173,12 @@ fn brokers(world: &World, wanted: Option<i32>) -> Result<Vec<(BrokerId, NodeId)>
 
 /// Filters the listing of disks for `--partition`: keeps only that partition's directories, and only the brokers that
 /// have one.
-fn keep_partition(all: &mut Vec<Listed<'_>>, name: &str, arguments: &Disk, now: Time) -> Result<(), Problem> {
+fn keep_partition(
+    all: &mut Vec<Listed<'_>>,
+    name: &str,
+    arguments: &DiskArguments,
+    now: Time,
+) -> Result<(), Problem> {
     let directories = all.iter().flat_map(|listed| &listed.directories);
     let known: BTreeSet<TopicPartition> = directories.filter_map(|directory| directory.partition).collect();
     let is_lookup = arguments.offset.or(arguments.timestamp).is_some();

@@ -1,12 +1,13 @@
 //! `trial follow`: prints everything that happens to one record during a run.
 
-use super::Outcome;
-use super::args::Format;
+use super::identity::identity;
 use super::one_run::{OneRun, json_of_run, last_line};
+use super::options::Format;
 use super::out::Out;
-use super::run::identity;
+use super::outcome::CommandOutcome;
 use super::session::Session;
-use crate::tools::follow::{Event, trace};
+use crate::analysis::follow::record::Event;
+use crate::analysis::follow::trace;
 use clap::Args;
 use serde_json::json;
 use simulator::observers::trace::layout::{harmless, page, table, wrapped};
@@ -25,7 +26,7 @@ To follow a record through a session of `trial test`, by its id:
 `follow` prints a line for each event: the send, each Produce request, the append, commit and flush on each replica, \
 the acknowledgement, each read, and the record's deletion. It ends with where the record is at the end of the run.
 Exit codes: 0 the record is traced (even if it is lost), 2 bad input, such as a record that the run does not have.")]
-pub struct Follow {
+pub struct FollowArguments {
     /// The run in which the record is traced.
     #[command(flatten)]
     pub run: OneRun,
@@ -42,7 +43,7 @@ pub struct Follow {
 }
 
 /// Runs `trial follow`.
-pub fn follow(arguments: &Follow, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn follow(arguments: &FollowArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let OneRun { file, which, overrides, settings } = &arguments.run;
     let others = [
         ("--era", which.era.is_some()),
@@ -70,7 +71,7 @@ pub fn follow(arguments: &Follow, out: &mut Out) -> Result<Outcome, Problem> {
         let events: Vec<_> = trace.events.iter().map(event).collect();
         let fields = json!({ "record": arguments.record, "events": events, "summary": trace.summary, "end": trace.places });
         out.line(&json_of_run(&ready, &result, fields));
-        return Ok(Outcome::AsExpected);
+        return Ok(CommandOutcome::AsExpected);
     }
     out.line(&identity(&ready, &era, seed));
     out.line(&format!("\nrecord {}", harmless(&arguments.record)));
@@ -88,5 +89,5 @@ pub fn follow(arguments: &Follow, out: &mut Out) -> Result<Outcome, Problem> {
     let places = trace.places.iter().map(|place| vec![format!("  {}", place.node), place.text()]);
     out.text(&table(&places.collect::<Vec<_>>(), &[1]));
     out.line(&last_line(&ready, &result));
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }

@@ -1,8 +1,8 @@
 //! `trial help`: shows help for a command, or the reference for scenario files.
 
-use super::Outcome;
 use super::out::Out;
-use clap::Args;
+use super::outcome::CommandOutcome;
+use clap::{Args, Command};
 use kafka::config::{ConfigKind, Definition};
 use simulator::scenarios::problem::{Problem, either};
 use simulator::scenarios::reference::{self, conditions, settings, verbs};
@@ -22,7 +22,7 @@ const LISTS: [&str; 3] = ["verbs", "conditions", "settings"];
   trial help settings linger     the settings whose names contain `linger`
 
 `trial help settings` shows the defaults of Kafka 3.9.2. A run uses the defaults of the release that it simulates.")]
-pub struct Help {
+pub struct HelpArguments {
     /// The name of a command, a step, a condition or a setting; or one of the lists `verbs` (the steps of a scenario),
     /// `conditions` and `settings`. Without it, a summary is printed.
     pub what: Option<String>,
@@ -31,14 +31,14 @@ pub struct Help {
     pub name: Option<String>,
 }
 
-/// Runs `trial help`.
-pub fn help(arguments: &Help, out: &mut Out) -> Result<Outcome, Problem> {
+/// Runs `trial help`. The `parser` of the command line has the help of each command.
+pub fn help(arguments: &HelpArguments, parser: Command, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let name = arguments.name.as_deref();
     let (text, kind) = match arguments.what.as_deref() {
         Some("verbs" | "steps") => (verbs(name.unwrap_or_default()), "step or condition"),
         Some("conditions") => (conditions(name.unwrap_or_default()), "condition"),
         Some("settings") => (settings(name.unwrap_or_default()), "setting"),
-        what => return of_word(what, name, out),
+        what => return of_word(what, name, parser, out),
     };
     let name = name.unwrap_or_default();
     let text = text.ok_or_else(|| {
@@ -47,23 +47,27 @@ pub fn help(arguments: &Help, out: &mut Out) -> Result<Outcome, Problem> {
             .help(format!("`trial help {topic}`, without a name, prints the full list"))
     })?;
     out.text(&text);
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Prints the help for a command, or for what a scenario file calls by this name. Without a name, prints the summary.
-fn of_word(what: Option<&str>, more: Option<&str>, out: &mut Out) -> Result<Outcome, Problem> {
+fn of_word(
+    what: Option<&str>,
+    more: Option<&str>,
+    parser: Command,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
     if let (Some(topic), Some(extra_argument)) = (what, more) {
         return Err(Problem::new(format!("unexpected argument `{extra_argument}` after `{topic}`")).help(
             "give only one help topic. To search a topic by name, use `trial help verbs NAME`, \
              `trial help conditions NAME` or `trial help settings NAME`",
         ));
     }
-    let parser = super::overview::parser();
-    let commands: Vec<&str> = parser.get_subcommands().map(clap::Command::get_name).collect();
+    let commands: Vec<&str> = parser.get_subcommands().map(Command::get_name).collect();
     if let Some(word) = what.filter(|word| !commands.contains(word)) {
         let text = reference::of_word(word).or_else(|| without_effect(word));
         out.text(&text.ok_or_else(|| unknown(word, &commands))?);
-        return Ok(Outcome::AsExpected);
+        return Ok(CommandOutcome::AsExpected);
     }
     let words = [super::name::typed()].into_iter().chain(what).chain(["--help"]);
     if let Err(help) = parser.try_get_matches_from(words) {
@@ -74,7 +78,7 @@ fn of_word(what: Option<&str>, more: Option<&str>, out: &mut Out) -> Result<Outc
         out.line(&format!("\n`{word}` also has a meaning in scenario files.\n"));
         out.text(&reference::of_word(word).expect("the help has an entry for each of its names"));
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Returns the help for a Kafka setting that the reference omits, or `None` if Kafka has no such setting.

@@ -12,7 +12,6 @@
 //! uses real clocks or progress bars.
 
 mod args;
-mod cluster_size;
 mod compare;
 mod confirm;
 mod course;
@@ -21,63 +20,48 @@ mod disks;
 mod eras;
 mod explore;
 mod fail_on;
+mod failing;
+mod files;
 mod follow;
-mod guided;
 mod help;
+mod identity;
 mod interrupt;
 mod museum;
 mod name;
-mod new;
+pub mod new;
 mod one_run;
 mod options;
 mod out;
+mod outcome;
 mod overview;
 mod panics;
 mod perf;
-mod properties;
 mod replay;
-mod report;
+mod replay_line;
+pub mod report;
 mod reproduce;
 mod run;
-mod samples;
 mod security;
-mod seeds;
 mod serve;
 mod served;
 mod session;
 mod shrink;
 mod sum;
-mod summary;
 mod sweep;
-mod system;
-mod tables;
+mod tasks;
 pub(crate) mod test;
-mod timings;
-mod upgrade;
 mod view;
 mod why;
-mod yaml;
 
+use crate::cli::outcome::CommandOutcome;
 use args::{Arguments, Command};
 use clap::{CommandFactory, FromArgMatches};
 use out::Out;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::fit_into;
 use simulator::scenarios::problem::Problem;
-use simulator::search::jobs;
 use std::io::IsTerminal;
 use std::process::ExitCode;
-
-/// The outcome of a command, which determines the exit code.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Outcome {
-    /// Every run ended as expected.
-    AsExpected,
-    /// Ctrl-C stopped the command before any run failed.
-    Interrupted,
-    /// A run's result differs from the expected one, or a property is violated.
-    Differs,
-}
 
 /// Runs the command.
 pub fn main() -> ExitCode {
@@ -121,24 +105,28 @@ pub fn main() -> ExitCode {
         Command::Report(arguments) => report::report(arguments, &mut out),
         Command::Perf(perf) => perf::perf(perf, &mut out),
         Command::Schema { system } => {
-            out.text(&if *system { system::schema() } else { simulator::scenarios::file::schema() });
-            Ok(Outcome::AsExpected)
+            out.text(&if *system {
+                crate::harness::system_file::schema()
+            } else {
+                simulator::scenarios::file::schema()
+            });
+            Ok(CommandOutcome::AsExpected)
         }
         Command::Course(course) => course::course(course, &mut out),
-        Command::Help(help) => help::help(help, &mut out),
+        Command::Help(help) => help::help(help, overview::parser(), &mut out),
         Command::New(new) => new::new(new, &mut out),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Arguments::command(), name::typed(), &mut script);
             out.raw(&String::from_utf8_lossy(&script));
-            Ok(Outcome::AsExpected)
+            Ok(CommandOutcome::AsExpected)
         }
     };
     let outcome = outcome.and_then(|outcome| out.lost().map_or(Ok(outcome), Err));
     match outcome {
-        Ok(Outcome::AsExpected) => ExitCode::SUCCESS,
-        Ok(Outcome::Interrupted) => ExitCode::from(130),
-        Ok(Outcome::Differs) => ExitCode::from(1),
+        Ok(CommandOutcome::AsExpected) => ExitCode::SUCCESS,
+        Ok(CommandOutcome::Interrupted) => ExitCode::from(130),
+        Ok(CommandOutcome::Differs) => ExitCode::from(1),
         Err(problem) => bad_input(&out, &problem),
     }
 }

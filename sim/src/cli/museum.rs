@@ -1,14 +1,14 @@
 //! `trial museum`: prints the bug catalogue from a results file. It can also run more trials and add their results to
 //! that file.
 
-use super::args::{Museum as Arguments, MuseumFormat};
-use super::jobs::{Jobs, Meter, in_parallel, timed};
+use super::interrupt;
+use super::options::{Workers, trials, wall_time};
 use super::out::Out;
-use super::{Outcome, interrupt};
+use super::outcome::CommandOutcome;
+use clap::{Args, ValueEnum};
 use kafka::era::{Era, Release};
-use simulator::scenarios::builtin;
-use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::{builtin, eras};
 use simulator::search::catalogue::category::BugCategory;
 use simulator::search::catalogue::fingerprint::fingerprint;
 use simulator::search::catalogue::flaws::{FLAWS, Flaw};
@@ -17,13 +17,14 @@ use simulator::search::catalogue::results_file::{Catch, Mutation, ResultsFile, S
 use simulator::search::catalogue::table::Museum;
 use simulator::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
 use simulator::search::explore::found::is_stream;
+use simulator::search::jobs::{Jobs, Meter, in_parallel, timed};
 use simulator::search::processors::Processors;
 use simulator::search::shrink::{Order, executed_steps, shrink};
 use simulator::search::why::case::Case;
 use simulator::search::why::failure::Failure;
 use simulator::search::why::fixing_changes::FixingChanges;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -35,8 +36,77 @@ const ATTEMPTS: usize = 3;
 /// The maximum number of candidate scenarios to try while reducing a failing scenario to a minimal one.
 const TRIES: u64 = 100_000;
 
+/// Show or update the bug catalogue.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial museum                                       print the summary of the bug catalogue
+  trial museum --all                                 list each bug
+  trial museum --format markdown                     print it as Markdown
+  trial museum --trials 10000 --era 2.8.0 --era 2.8.1
+  trial museum --trials 500 --shrink 60s             run more trials of every release; shrink one per bug
+  trial museum --planted --trials 2000               check that trials find deliberately added bugs
+  trial museum --trials 100 --anew                   replace stale counts, even those from more trials
+
+The catalogue lists Kafka bugs, and how many trials found each one. With --trials, `museum` \
+runs more trials. It searches for each bug in the newest Kafka release that has the bug, with all fault profiles \
+and nine ranges of seeds. A trial that fails because of several bugs counts for each of them. Ctrl-C ends the \
+search and saves the counts.
+
+The counts are stored in a file, and later searches add to them. Counts are stale if they come from a version of \
+Trial that generates different plans. A search replaces stale counts if it runs at least as many trials, or if \
+you give --anew.
+Exit codes: 0 every failing trial has a known cause, 1 a failure has no known cause or (with --planted) a \
+deliberately added bug is not found, 2 bad input, 130 stopped by Ctrl-C before any failure. Printing the \
+built-in counts gives 0.")]
+pub struct MuseumArguments {
+    /// List each bug, each release and each planted bug, instead of the summary. The other formats always do.
+    #[arg(long)]
+    pub all: bool,
+    /// The file that stores the bug catalogue's results: how many trials were run, and what they found. The default is
+    /// `museum.json`, or the built-in counts if that file does not exist.
+    #[arg(long, value_name = "FILE")]
+    pub file: Option<PathBuf>,
+    /// Run N more trials for each Kafka release. The trials use all fault profiles and several ranges of random seeds.
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
+    pub trials: Option<usize>,
+    /// Replace stale results, even if they cover more trials than this command runs. Results are stale if they come
+    /// from a version of Trial that generates different plans.
+    #[arg(long, requires = "trials")]
+    pub anew: bool,
+    /// Run trials only for this release, or for the newest release that behaves the same. May be given several times.
+    #[arg(long, value_name = "RELEASE", conflicts_with = "planted")]
+    pub era: Vec<String>,
+    /// Run trials only for this category of bugs.
+    #[arg(long, value_name = "WING", value_enum)]
+    pub wing: Option<BugCategory>,
+    /// Test the bug search itself: deliberately add bugs to the simulated Kafka, and check that at most --trials trials
+    /// find each one. A bug is added to the newest Kafka release that is tested for its category (see --wing).
+    #[arg(long)]
+    pub planted: bool,
+    /// For each catalogued bug without a minimal scenario, spend up to this time on shrinking a failing trial.
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
+    pub shrink: Option<Duration>,
+    /// The number of trials to run in parallel.
+    #[command(flatten)]
+    pub workers: Workers,
+    /// The output format.
+    #[arg(long, default_value = "text", value_enum)]
+    pub format: MuseumFormat,
+}
+
+/// The output format of `trial museum`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub enum MuseumFormat {
+    /// Human-readable tables.
+    Text,
+    /// Markdown tables.
+    Markdown,
+    /// One JSON object.
+    Json,
+}
+
 /// Runs `trial museum`.
-pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn museum(arguments: &MuseumArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let asked = arguments.era.iter().map(|era| Ok(eras::read(era)?.release));
     let asked: Vec<Release> = asked.collect::<Result<_, Problem>>()?;
     let categories: Vec<BugCategory> =
@@ -135,22 +205,22 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     }
     // The built-in counts are not the result of any trial of the user's.
     if is_built_in && !works {
-        return Ok(if session.stopped() { Outcome::Interrupted } else { Outcome::AsExpected });
+        return Ok(if session.stopped() { CommandOutcome::Interrupted } else { CommandOutcome::AsExpected });
     }
     // The command fails if a trial failed with no known cause. `--planted` adds bugs on purpose, to test the search.
     // Only with that option does a missed bug also make the command fail.
     let is_bad = stored.rungs.iter().any(|results| results.unattributed > 0)
         || arguments.planted && stored.planted.iter().any(|mutation| mutation.found.is_none());
     Ok(match session.stopped() {
-        _ if is_bad => Outcome::Differs,
-        true => Outcome::Interrupted,
-        false => Outcome::AsExpected,
+        _ if is_bad => CommandOutcome::Differs,
+        true => CommandOutcome::Interrupted,
+        false => CommandOutcome::AsExpected,
     })
 }
 
 /// The state of one `trial museum` command.
 struct Session<'a> {
-    arguments: &'a Arguments,
+    arguments: &'a MuseumArguments,
     /// The path of the file that stores the results of the trials.
     file: &'a Path,
     stop: &'static AtomicBool,

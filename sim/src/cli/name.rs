@@ -1,7 +1,7 @@
 //! The name under which the user has started the command. The packages for Python and Node.js install it as
 //! `trial-kafka`, because Twisted has a command `trial`. A printed command must work when it is pasted.
 
-use super::overview;
+use super::tasks;
 use std::borrow::Cow;
 use std::path::Path;
 use std::sync::OnceLock;
@@ -39,7 +39,7 @@ fn rename(text: &str, name: &str) -> String {
         let is_in_place = start == 0 || BEFORE_COMMAND.iter().any(|before| text[..start].ends_with(before));
         // An error message can be wrapped between the two words.
         let next_word = text[end..].trim_start().split([' ', '`', '\n']).next();
-        if is_in_place && overview::commands().any(|command| next_word == Some(command)) {
+        if is_in_place && tasks::commands().any(|command| next_word == Some(command)) {
             renamed.push_str(&text[copied..start]);
             renamed.push_str(name);
             copied = end;

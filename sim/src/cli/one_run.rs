@@ -1,8 +1,8 @@
 //! The arguments and the output that `trial disk` and `trial follow` share. Both inspect one run of one scenario.
 
+use super::files::read_all;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
-use super::run::read_all;
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};

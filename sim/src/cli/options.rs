@@ -1,7 +1,8 @@
 //! Options that several commands share, and the parsers of all option values.
 
-use clap::Args;
+use crate::formats::numbers::whole;
 use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Args, ValueEnum};
 use kafka::rules::{Rules, plain_name};
 use simulator::scenarios::eras::{can_run, read_override as rule};
 pub use simulator::scenarios::given::read as setting;
@@ -9,9 +10,18 @@ use simulator::scenarios::words::Span;
 use simulator::search::explore::line;
 use simulator::search::explore::parts::Part;
 use std::ffi::OsStr;
-use std::ops::{Range, RangeInclusive};
+use std::ops::Range;
 use std::sync::OnceLock;
 use std::time::Duration;
+
+/// The output format of a command.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub enum Format {
+    /// Human-readable text.
+    Text,
+    /// JSON, one object per line.
+    Json,
+}
 
 /// The options that select the release and the seed of a run.
 #[derive(Args, Debug)]
@@ -105,13 +115,6 @@ pub fn event(text: &str) -> Result<u64, String> {
 
 pub fn lines(text: &str) -> Result<usize, String> {
     whole(text, 0..=u64::from(u32::MAX)).map(|number| number as usize)
-}
-
-/// Parses a whole number within `range`.
-pub fn whole(text: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
-    let number = text.parse::<u64>().ok().filter(|number| range.contains(number));
-    let (min, max) = range.into_inner();
-    number.ok_or_else(|| format!("expected a whole number from {min} to {max}"))
 }
 
 /// Parses a positive duration of real time.

@@ -1,8 +1,8 @@
 //! Standard output and standard error, with colours only on a terminal. A closed pipe is not an error; any other write
 //! failure is.
 
-use super::args::When;
 use super::name::in_commands;
+use clap::ValueEnum;
 use simulator::observers::trace::layout::harmless_page;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
@@ -10,6 +10,17 @@ use simulator::search::explore::found::is_stream;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
+
+/// When to use colours in the output.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub enum When {
+    /// Use colours on a terminal, unless NO_COLOR is set.
+    Auto,
+    /// Always use colours.
+    Always,
+    /// Never use colours.
+    Never,
+}
 
 /// The writer for the program's standard output and standard error.
 pub struct Out {

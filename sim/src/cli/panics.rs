@@ -1,6 +1,6 @@
 //! Ends the process after a panic. A panic in a search is reported with its trial, and its scenario is saved.
 
-use super::new::quoted;
+use crate::formats::shell::quoted;
 use simulator::scenarios::run::in_progress::{self, InProgress};
 use simulator::search::explore::found::Found;
 use std::io::Write;

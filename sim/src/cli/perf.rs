@@ -1,10 +1,10 @@
 //! `trial perf`: runs Kafka's producer or consumer performance test on a simulated cluster.
 
-use super::args::Format;
-use super::options::{setting, settings, whole};
+use super::options::{Format, setting, settings};
 use super::out::Out;
-use super::{Outcome, jobs};
-use crate::tools::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
+use super::outcome::CommandOutcome;
+use crate::analysis::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
+use crate::formats::numbers::whole;
 use clap::Args;
 use kafka::config::{self, ConfigKind, Definition};
 use kafka::era::Era;
@@ -13,14 +13,13 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use simulator::engine::load::MachineSpec;
 use simulator::scenarios::cluster::ControllerKind;
-use simulator::scenarios::eras;
 use simulator::scenarios::given::Given;
-use simulator::scenarios::limits;
-use simulator::scenarios::parse;
 use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Bandwidth, ByteSize, Span};
+use simulator::scenarios::{eras, limits, parse};
+use simulator::search::jobs;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -49,7 +48,7 @@ numbers come from a model of the clients' and brokers' machines. docs/internals/
 real Kafka.
 Exit codes: 0 every record was acknowledged or received, 1 some records were not, 2 bad input."
 )]
-pub struct Perf {
+pub struct PerfArguments {
     /// A scenario file that gives the release, the brokers, a topic, the record size and the settings. Options override
     /// it.
     #[arg(value_name = "FILE")]
@@ -192,7 +191,7 @@ type Setter = fn(&mut Test, &str) -> Result<(), String>;
 
 /// The options that `--sweep` can vary: the name of each, its value on the command line, and its parser.
 #[allow(clippy::type_complexity, reason = "the table is used only in this file")]
-const OPTIONS: [(&str, fn(&Perf) -> Option<&String>, Setter); 17] = [
+const OPTIONS: [(&str, fn(&PerfArguments) -> Option<&String>, Setter); 17] = [
     (
         "num-records",
         |perf| Some(&perf.num_records),
@@ -352,7 +351,7 @@ fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
     Ok(())
 }
 
-impl Perf {
+impl PerfArguments {
     /// Returns the name of the swept option or setting.
     fn swept(&self) -> Option<&str> {
         self.sweep.as_ref().map(|(name, _)| match name.as_str() {
@@ -387,7 +386,7 @@ impl Perf {
         let settings = |file: &Option<PathBuf>, own: &[Given], is_tested: bool| {
             let mut all = Vec::new();
             for file in file.iter().chain(self.command_config.iter().filter(|_| is_tested)) {
-                all.extend(super::properties::read_settings(file)?);
+                all.extend(crate::formats::properties::read_settings(file)?);
             }
             all.extend(own.iter().chain(self.command_property.iter().filter(|_| is_tested)).cloned());
             Ok::<_, Problem>(all)
@@ -512,10 +511,11 @@ impl Perf {
 }
 
 /// Runs `trial perf`.
-pub fn perf(arguments: &Perf, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn perf(arguments: &PerfArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let tests = arguments.tests(out)?;
     out.warnings(&Vec::from_iter(arguments.warnings(&tests)));
-    let outcome = |is_complete| if is_complete { Outcome::AsExpected } else { Outcome::Differs };
+    let outcome =
+        |is_complete| if is_complete { CommandOutcome::AsExpected } else { CommandOutcome::Differs };
     let progress = AtomicU64::new(0);
     let Some((name, values)) = &arguments.sweep else {
         let test = &tests[0].test;

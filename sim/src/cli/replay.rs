@@ -2,32 +2,91 @@
 //! file, or the line that `trial explore` printed for it. The rerun has the same hash and the same violation as the
 //! original run. If the failure does not occur, the module `reproduce` reports that and tries other seeds.
 
-use super::Outcome;
-use super::args::{Format, Replay};
 use super::disks::Disks;
+use super::identity::identity;
+use super::options::{Format, event, lines};
 use super::out::Out;
+use super::outcome::CommandOutcome;
+use super::replay_line::from_line;
 use super::reproduce::{Recorded, with_seed};
-use super::run::identity;
-use super::session::{Session, only_for_sessions};
+use super::session::{Session, only_for_sessions, record_every_event};
+use crate::harness::checks::SessionVerdict;
+use crate::harness::simulated::Snapshot;
+use crate::harness::simulated::file::Ending;
+use clap::Args;
+use serde_json::json;
 use simulator::observers::checkers::Violation;
 use simulator::observers::trace::Zoom;
-use simulator::scenarios::parse;
+use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
 use simulator::scenarios::run::{RunResult, first_era, run_watched, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::line::{self, Asked};
-use simulator::search::explore::plan;
-use simulator::search::explore::trial::{check_properties, realise_to_its_end};
+use simulator::scenarios::{parse, report};
+use simulator::search::explore::line;
+use simulator::search::explore::trial::check_properties;
 use simulator::simulation::World;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// How many of the last lines of a run's timeline `trial replay` prints if `--last` is not given. Three times as many
 /// are printed if `--zoom` asks for more detail.
 const LAST: usize = 60;
 
+/// Rerun a failing trial that `trial explore` found, or a session of `trial serve`.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial replay era=2.8.0 profile=elections seed=4711
+  trial replay truncation/high-watermark --zoom messages
+  trial replay truncation/high-watermark --until 500 --last 100
+  trial replay truncation/high-watermark --property leader-completeness
+
+`replay` repeats a failing run that `trial explore` found. Give it the `trial replay era=…` line that `explore` \
+printed, or the scenario file that it wrote (`found/2.8.0-elections-4711.json`). Both give the same run.
+From a line, Trial generates the plan again. The plan is the same on every machine, but another \
+version of Trial may generate a different one. A file lists the steps that ran, so nothing has to be generated.
+
+`replay` expects the run to fail if the line has a `plan=` or `fails=` argument, or if the file lists a violation \
+in its verdict. If the failure does not occur, `replay` reports that, and looks for other random seeds \
+with which the scenario still fails.
+
+A session file, which `trial serve --record` writes, is repeated without its clients. The exit code is 1 if its \
+verdict is not ok, or if the replay does not have the recorded hash.
+Exit codes: 0 no property is violated, 1 a property is violated or an expected failure is not reproduced, 2 bad \
+input, such as a line for which this version of Trial generates a different plan.")]
+pub struct ReplayArguments {
+    /// A scenario file, a session file, or the arguments of a `trial replay` command that `trial explore` printed.
+    #[arg(required = true, value_name = "WORDS|FILE")]
+    pub what: Vec<String>,
+    /// Run the same plan with a different random seed. Changing the `seed=` argument instead would generate a different
+    /// plan.
+    #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
+    pub seed: Option<u64>,
+    /// Print the run's events up to this event number. By default the output ends at the first property violation.
+    #[arg(long, value_name = "EVENT", allow_negative_numbers = true, value_parser = event)]
+    pub until: Option<u64>,
+    /// Print only the last N lines of the run's events.
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
+    pub last: Option<usize>,
+    /// Stop printing events at the first violation of this property. May be given several times. Not needed with a
+    /// command line copied from `trial explore`, which already names the property.
+    #[arg(long, value_name = "NAME")]
+    pub property: Vec<String>,
+    /// How much detail to print about the run's events.
+    #[arg(long, default_value = "story", value_enum)]
+    pub zoom: Zoom,
+    /// Write the contents of every simulated disk into a directory, in Kafka's file format. The disks are saved as they
+    /// are when the run stops.
+    #[arg(long, value_name = "DIR")]
+    pub disks: Option<PathBuf>,
+    /// For a session file with resets: the number of the cluster, from 1 [default: all].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = super::options::cluster)]
+    pub cluster: Option<u64>,
+    /// For a session file: text, or one JSON object for each cluster.
+    #[arg(long, default_value = "text")]
+    pub format: Format,
+}
+
 /// Runs `trial replay`.
-pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let others = [
         ("--seed", arguments.seed.is_some()),
         ("--until", arguments.until.is_some()),
@@ -129,25 +188,15 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     ));
     let is_lost =
         recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
-    Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
-}
-
-/// Regenerates the random scenario that the arguments of `trial replay` identify, and runs it once. Returns a scenario
-/// with only the steps that were executed. Also returns the run's hash, for checking that the returned scenario repeats
-/// the run exactly.
-pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem> {
-    let (generated, validated) = asked.generate();
-    asked.check_plan(plan::hash(&generated.scenario))?;
-    let (result, realised) = realise_to_its_end(&validated, asked.seed, &mut || (), &mut |_: &World| true);
-    // Return no hash if the run was cut off for being too long. A run of the returned scenario is not cut off, so it
-    // would last longer and have a different hash.
-    let expected = result.unmet.is_none().then_some(result.hash);
-    let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
-    Ok((ValidScenario::of(realised, &name)?, expected))
+    Ok(if is_lost || report::is_broken(&result) {
+        CommandOutcome::Differs
+    } else {
+        CommandOutcome::AsExpected
+    })
 }
 
 /// Prints the last lines of a run's timeline of events, or the whole timeline if it is short enough.
-pub fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
+pub fn print_story(story: &str, arguments: &ReplayArguments, out: &mut Out) {
     let lines: Vec<&str> = story.lines().collect();
     let most = match arguments.zoom {
         Zoom::Story => LAST,
@@ -158,4 +207,57 @@ pub fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
         out.line(&format!("… {} earlier lines are not shown (`--last N` shows more)", lines.len() - most));
     }
     lines[lines.len().saturating_sub(most)..].iter().for_each(|line| out.line(line));
+}
+
+impl Session {
+    /// Runs `trial replay`.
+    pub fn replay(&self, arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+        let count = self.file.clusters.len();
+        let indexes = self.selected.map_or(0..count, |index| index..index + 1);
+        if arguments.disks.is_some() && indexes.len() > 1 {
+            return Err(Problem::new(format!("`--disks` writes one cluster, but the session has {count}"))
+                .help("select one with `--cluster N`"));
+        }
+        let disks = arguments.disks.as_ref().map(|folder| Disks::prepare(folder, false, out)).transpose()?;
+        let mut outcome = CommandOutcome::AsExpected;
+        for index in indexes {
+            let prepare: fn(&mut World) =
+                if arguments.zoom == Zoom::Story { |_| () } else { record_every_event };
+            let replayed = self.replay_cluster(index, &prepare, &mut |_, _| (), out)?;
+            let Snapshot { ready, result, .. } = &replayed.snapshot;
+            disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
+            let verdict = SessionVerdict::of(&replayed.snapshot.history());
+            // Another version of Trial may model Kafka differently, and then has other hashes.
+            if !verdict.is_ok || replayed.difference.is_some() && self.is_of_this_version() {
+                outcome = CommandOutcome::Differs;
+            }
+            let (ending, recorded_hash) = match self.file.clusters[index].ending {
+                Ending::Complete(hashes) => ("complete", Some(format!("{:016x}", hashes.events))),
+                Ending::Limit => ("limit", None),
+                Ending::Cut => ("cut", None),
+            };
+            if arguments.format == Format::Json {
+                let fields = json!({
+                    "cluster": index + 1, "clusters": count, "recorded_by": self.file.version, "ending": ending,
+                    "recorded_hash": recorded_hash, "difference": replayed.difference, "events": result.events,
+                    "virtual_ms": result.virtual_millis(), "verdict": verdict,
+                });
+                out.line(&harmless(&super::one_run::json_of_run(ready, result, fields)));
+                continue;
+            }
+            if count > 1 {
+                out.line(&format!("cluster {} of {count}", index + 1));
+            }
+            let story = report::story_until(ready, result, arguments.zoom, out.color());
+            print_story(&story, arguments, out);
+            out.line("");
+            verdict.summary.iter().for_each(|line| out.line(line));
+            out.line(&report::hash_line(ready, result));
+            out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
+                Some(_) => "the replay has the recorded hash".to_owned(),
+                None => "the replay has the recorded hashes up to the last checkpoint".to_owned(),
+            }));
+        }
+        Ok(outcome)
+    }
 }

@@ -4,9 +4,8 @@
 //! A failure depends on exact timing. After a change to the simulator, one seed may stop failing although the Kafka bug
 //! is still there.
 
-use super::jobs;
-use super::new::quoted;
 use super::out::Out;
+use crate::formats::shell::quoted;
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
@@ -14,6 +13,7 @@ use simulator::scenarios::run::{RunResult, first_era, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::search::explore::line::{self, Asked};
 use simulator::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
+use simulator::search::jobs;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 

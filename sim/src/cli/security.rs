@@ -1,7 +1,7 @@
 //! The options of `trial serve` and `trial test` for SASL and TLS.
 
-use super::new::quoted;
 use super::out::Out;
+use crate::formats::shell::quoted;
 use crate::gateway::security::{Security, Users};
 use crate::harness::plan::Setup;
 use clap::Args;

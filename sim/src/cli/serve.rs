@@ -1,22 +1,23 @@
 //! `trial serve`: a simulated cluster for real Kafka clients.
 
-use super::Outcome;
 use super::fail_on::FailOnOption;
-use super::new::quoted;
-use super::options::{self, Settings, Which};
+use super::options::{Settings, Which};
 use super::out::Out;
+use super::outcome::CommandOutcome;
 use super::security::{SecurityOptions, command_words};
-use super::served::{Cluster, DATE_IN_REAL_TIME, without_secret};
-use super::system::read_schema;
+use super::served::{ClusterOptions, DATE_IN_REAL_TIME, without_secret};
+use crate::formats::numbers;
+use crate::formats::shell::quoted;
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::gateway::system::Registry;
-use crate::harness::checks::Verdict;
+use crate::harness::checks::SessionVerdict;
 use crate::harness::faults::{Chaos, Generator, Profile};
 use crate::harness::history::ClusterHistory;
 use crate::harness::plan::{ServicePlan, Setup, date_of, with_service};
 use crate::harness::serve::Serving;
 use crate::harness::server::{Event, Stopped};
+use crate::harness::system_file::read_schema;
 use crate::host::Clock;
 use crate::host::real::since_1970;
 use clap::Args;
@@ -48,7 +49,7 @@ A command finds the addresses in BOOTSTRAP_SERVERS, KAFKA_BOOTSTRAP_SERVERS, TRI
 With --user or --tls, it also gets KAFKA_SECURITY_PROTOCOL, and variables that begin with KAFKA_SASL_ or KAFKA_SSL_.
 Exit codes: 0 the command and the verdict are ok, 1 one of them failed, 2 bad input, 130 the command was interrupted."
 )]
-pub struct Serve {
+pub struct ServeArguments {
     /// A scenario file with the cluster, its topics, and steps that run in real time.
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
@@ -116,19 +117,19 @@ pub struct Serve {
 }
 
 pub fn brokers(text: &str) -> Result<u64, String> {
-    options::whole(text, 1..=simulator::scenarios::limits::BROKERS)
+    numbers::whole(text, 1..=simulator::scenarios::limits::BROKERS)
 }
 
 fn port(text: &str) -> Result<u16, String> {
-    options::whole(text, 0..=u16::MAX.into()).map(|port| port as u16)
+    numbers::whole(text, 0..=u16::MAX.into()).map(|port| port as u16)
 }
 
 pub fn instances(text: &str) -> Result<u16, String> {
-    options::whole(text, 1..=MOST_INSTANCES.into()).map(|count| count as u16)
+    numbers::whole(text, 1..=MOST_INSTANCES.into()).map(|count| count as u16)
 }
 
 pub fn memory(text: &str) -> Result<u64, String> {
-    options::whole(text, 64..=1 << 24)
+    numbers::whole(text, 64..=1 << 24)
 }
 
 fn subject_and_file(text: &str) -> Result<(String, PathBuf), String> {
@@ -138,7 +139,7 @@ fn subject_and_file(text: &str) -> Result<(String, PathBuf), String> {
 }
 
 fn record_limit(text: &str) -> Result<u64, String> {
-    options::whole(text, 1..=1 << 24)
+    numbers::whole(text, 1..=1 << 24)
 }
 
 /// Parses `HOST`, `HOST:PORT`, an IPv6 address, or `[IPV6]:PORT`.
@@ -147,7 +148,7 @@ fn advertised(text: &str) -> Result<(String, Option<u16>), String> {
         Some((host, number)) if !host.contains(':') || host.ends_with(']') => (
             host,
             Some(
-                options::whole(number, 1..=u16::MAX.into())
+                numbers::whole(number, 1..=u16::MAX.into())
                     .map_err(|expected| format!("the port: {expected}"))? as u16,
             ),
         ),
@@ -164,7 +165,7 @@ fn advertised(text: &str) -> Result<(String, Option<u16>), String> {
 }
 
 /// Runs `trial serve`.
-pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn serve(arguments: &ServeArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let listen = arguments.listen()?;
     let (mut setup, ready) = arguments.setup(out)?;
     let security = arguments.security.apply(&mut setup, &ready, &listen.host(), out)?;
@@ -222,13 +223,13 @@ pub fn serve(arguments: &Serve, out: &mut Out) -> Result<Outcome, Problem> {
     // A service without a feed runs until a signal, as a server without a command does.
     let ends_by_itself = has_command && service.is_none_or(|service| service.is_test() || service.is_fed());
     Ok(match stopped {
-        Stopped::Interrupted if ends_by_itself => Outcome::Interrupted,
+        Stopped::Interrupted if ends_by_itself => CommandOutcome::Interrupted,
         Stopped::Command(status) if !status.success() => {
             out.line(&format!("the command failed: {status}"));
-            Outcome::Differs
+            CommandOutcome::Differs
         }
-        _ if totals.has_failed => Outcome::Differs,
-        _ => Outcome::AsExpected,
+        _ if totals.has_failed => CommandOutcome::Differs,
+        _ => CommandOutcome::AsExpected,
     })
 }
 
@@ -244,7 +245,7 @@ struct Totals {
 
 impl Totals {
     fn print_verdict(&mut self, history: &ClusterHistory, hash_line: &str, is_reset: bool, out: &mut Out) {
-        let verdict = Verdict::of(history);
+        let verdict = SessionVerdict::of(history);
         self.has_failed |= !verdict.is_ok;
         if is_reset {
             if verdict.is_ok {
@@ -280,7 +281,7 @@ fn random_seed() -> u64 {
     1 + (since_1970().as_micros() % 999_999) as u64
 }
 
-impl Serve {
+impl ServeArguments {
     /// Returns where the server listens, after checking that the token and the addresses fit together.
     fn listen(&self) -> Result<Listen, Problem> {
         let token = self
@@ -341,7 +342,7 @@ impl Serve {
 
     /// Returns the session that the arguments describe, without addresses and date, and prints its warnings.
     fn setup(&self, out: &Out) -> Result<(Setup, ValidScenario), Problem> {
-        let cluster = Cluster {
+        let cluster = ClusterOptions {
             file: self.file.as_deref(),
             era: self.which.era.as_deref(),
             brokers: self.brokers,

@@ -27,14 +27,14 @@ const ONLY_BROKERS: &str = "`--set` does not reach real clients or later topics.
     setting, such as `log.retention.ms`, or name a broker, as in `broker-0.NAME`";
 
 /// The options that describe a cluster.
-pub struct Cluster<'a> {
+pub struct ClusterOptions<'a> {
     pub file: Option<&'a Path>,
     pub era: Option<&'a str>,
     pub brokers: Option<u64>,
     pub set: &'a [Given],
 }
 
-impl Cluster<'_> {
+impl ClusterOptions<'_> {
     /// Returns the scenario of the file, or else that of a cluster without topics.
     pub fn read(&self) -> Result<Parsed, Problem> {
         let asked = self.era.map(eras::read).transpose()?;

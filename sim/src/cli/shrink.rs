@@ -1,35 +1,77 @@
 //! `trial shrink`: finds a small scenario that has the same failure, with the same cause.
 
-use super::args::{Failing, Shrink};
-use super::jobs::Meter;
-use super::options::{Overrides, Which};
+use super::failing::{Failing, subject};
+use super::interrupt;
+use super::options::time;
 use super::out::Out;
-use super::replay::from_line;
-use super::session::Session;
-use super::{Outcome, interrupt};
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::eras;
-use simulator::scenarios::parse;
+use super::outcome::CommandOutcome;
+use super::session::{Session, lifted};
+use crate::harness::simulated;
+use crate::harness::simulated::failure::SessionFailure;
+use crate::harness::simulated::journal::Journal;
+use crate::harness::simulated::shrink::Part;
+use clap::Args;
+use simulator::observers::trace::layout::{PAGE, counted, wrapped};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{first_era, seed_of};
+use simulator::scenarios::run::RunResult;
 use simulator::scenarios::write::write;
 use simulator::search::explore::found::{is_stream, link_target, write_whole};
-use simulator::search::explore::line;
+use simulator::search::jobs::Meter;
+use simulator::search::jobs::Watch;
 use simulator::search::processors::Processors;
 use simulator::search::shrink::{Order, shrink as search};
 use simulator::search::why::case::Case;
 use simulator::search::why::failure::Failure;
 use std::fs::OpenOptions;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// The message printed after the first Ctrl-C.
 const STOPPED: &str = "shrinking stopped. Trial keeps the smallest failing scenario found so far. It now runs this \
     scenario in every Kafka release and with several seeds, and then writes it. Press Ctrl-C again to exit without \
     writing it.\n";
 
+/// Shrink a failing scenario to a small one that has the same failure.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial shrink truncation/high-watermark -o what-it-shows.json
+  trial shrink truncation/high-watermark --era 0.10.2 --property leader-completeness --budget 10s
+
+`shrink` makes a failing scenario smaller without changing how it fails. The shrunk scenario violates the same \
+property as the original. The Kafka change that fixes the original also fixes the shrunk scenario.
+
+To shrink a failure that `trial explore` found, give its file or the arguments of its `trial replay` line:
+  trial shrink found/2.8.0-elections-4711.json
+  trial shrink era=2.8.0 profile=elections seed=4711
+
+After shrinking, Trial runs the scenario in every Kafka release. Where the result changes from one release to the \
+next, both results are saved as verdicts in the output file. A result is omitted if too few \
+random seeds reproduce it. Your --rule options are also saved in the file.
+
+For a session file of `trial serve --record`, `shrink` writes a smaller session to NAME-shrunk.session. It also writes \
+a scenario if the failure occurs with built-in clients. --budget and --tries apply to each of the two.
+
+The same input always gives the same output, unless shrinking runs out of time. `shrink` tells you if that happens.
+Exit codes: 0 the scenario was shrunk, 2 bad input, such as a scenario that does not fail.")]
+pub struct ShrinkArguments {
+    /// The scenario to shrink, and the failure that the smaller scenario must still have.
+    #[command(flatten)]
+    pub failing: Failing,
+    /// The time limit for shrinking. It excludes the search for the failure's cause, and the final runs of the shrunk
+    /// scenario, in every Kafka release and with 100 seeds. Only 20 seeds are used if shrinking stopped early.
+    #[arg(long, default_value = "60s", value_name = "TIME", value_parser = time)]
+    pub budget: Duration,
+    /// The maximum number of smaller candidate scenarios to try while shrinking.
+    #[arg(long, default_value_t = 100_000, value_name = "TRIES", value_parser = clap::value_parser!(u64).range(1..))]
+    pub tries: u64,
+    /// The file for the shrunk scenario. By default it goes to standard output.
+    #[arg(long, short, value_name = "FILE")]
+    pub output: Option<PathBuf>,
+}
+
 /// Runs `trial shrink`.
-pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn shrink(arguments: &ShrinkArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     match Session::of_failing(&arguments.failing)? {
         Some(session) => session.shrink(arguments, out),
         None => shrink_case(subject(&arguments.failing, out)?, arguments, out),
@@ -39,9 +81,9 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
 /// Shrinks a failing run, as [`subject`] returns it, and writes the scenario.
 pub fn shrink_case(
     (case, failure, steps): (Case, Option<Failure>, usize),
-    arguments: &Shrink,
+    arguments: &ShrinkArguments,
     out: &mut Out,
-) -> Result<Outcome, Problem> {
+) -> Result<CommandOutcome, Problem> {
     let place = arguments.output.as_deref().map(probe).transpose()?;
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
@@ -92,46 +134,7 @@ pub fn shrink_case(
             out.text(&text);
         }
     }
-    Ok(Outcome::AsExpected)
-}
-
-impl Failing {
-    /// Returns the line of an error message that names the failing run: "in FILE", or "in ARGUMENTS" if the user gave
-    /// the run as `KEY=VALUE` arguments.
-    pub fn place(&self) -> String {
-        format!("in {}", self.what.join(" "))
-    }
-}
-
-/// Loads the failing run that the user wants to examine. The user gives either a scenario file, or the `era=RELEASE
-/// seed=N …` arguments that `trial explore` printed.
-///
-/// Returns the run, the failure that the user selected, and the number of steps in the scenario.
-pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
-    let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property, .. } = failing;
-    let mut failure = property.as_deref().map(Failure::named).transpose()?;
-    let ready = if line::is_line(what) {
-        if era.is_some() || seed.is_some() || !rule.is_empty() {
-            return Err(Problem::new(
-                "--era, --seed and --rule cannot be used when the failing run is given as `era=… seed=…` arguments",
-            )
-            .help("replace --era, --seed and --rule with arguments, as in era=2.8.0 seed=7 rule=NAME=VALUE"));
-        }
-        let asked = line::read(what)?;
-        if let (None, [name, ..]) = (&failure, &asked.question.properties[..]) {
-            failure = Some(Failure::named(name)?);
-        }
-        from_line(&asked)?.0
-    } else {
-        let asked = era.as_deref().map(eras::read).transpose()?;
-        let ready = parse::read(Path::new(&what[0]), asked.as_ref(), rule)?;
-        out.notes(&ready);
-        ready
-    };
-    out.warnings(&ready.warnings());
-    let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
-    case.rules = rule.clone();
-    Ok((case, failure, simulator::search::shrink::executed_steps(ready.scenario())))
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.
@@ -149,4 +152,64 @@ pub fn probe(path: &Path) -> Result<&Path, Problem> {
         Problem::new(format!("{} cannot be written: {error}", path.display()))
             .help("the directory must exist and be writable")
     })
+}
+
+impl Session {
+    /// Runs `trial shrink`.
+    pub fn shrink(&self, arguments: &ShrinkArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+        arguments.output.as_deref().map(probe).transpose()?;
+        if self.service_failure(&arguments.failing)?.is_some() {
+            let problem =
+                Problem::new("a recording cannot show whether your program would fail with fewer faults");
+            return Err(problem.help("`trial test` shrinks a failure by running the program again"));
+        }
+        let (journal, snapshot, failure) = self.failing(&arguments.failing, &mut |_, _| (), out)?;
+        let stem = self.path.file_stem().unwrap_or_default().to_string_lossy();
+        let path = PathBuf::from(format!("{stem}-shrunk.session"));
+        let mut writer = simulated::record::Writer::create(&path, u64::MAX)?;
+        let watch = Watch::start();
+        let mut replays = 0;
+        let mut is_cut_short = false;
+        let smaller = simulated::shrink::shrink(journal, &failure, &mut || {
+            replays += 1;
+            is_cut_short |= replays > arguments.tries || watch.elapsed() >= arguments.budget;
+            !is_cut_short
+        });
+        let after = size(&smaller, &writer.append(&smaller)?.result);
+        let before = size(journal, &snapshot.result);
+        // Standard output is reserved for the scenario.
+        let say = |text: &str| wrapped(text, PAGE).iter().for_each(|line| out.error(&format!("{line}\n")));
+        say(&format!("{failure}: the session is shrunk to {after} from {before}"));
+        if let SessionFailure::Application(..) = failure {
+            say("all steps are kept, because the recorded requests would fail without them too");
+        }
+        if is_cut_short {
+            say("shrinking reached its limit (--budget or --tries), so a smaller failing session may exist");
+        }
+        say(&format!("written to {}", path.display()));
+        match lifted(&[&smaller, journal], &failure) {
+            Ok((case, failure)) => {
+                say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
+                let steps = simulator::search::shrink::executed_steps(&case.plan);
+                shrink_case((case, Some(failure), steps), arguments, out)
+            }
+            Err(reason) => {
+                say(&format!("{reason} No scenario is written."));
+                Ok(CommandOutcome::AsExpected)
+            }
+        }
+    }
+}
+
+/// Describes the size of a session.
+pub(super) fn size(journal: &Journal, result: &RunResult) -> String {
+    let parts = journal.parts();
+    let clients = parts.iter().filter(|part| matches!(part, Part::Client(_))).count();
+    format!(
+        "{clients}, {step_lists}, {inputs} and {duration} ms",
+        clients = counted(clients as u64, "client", "clients"),
+        step_lists = counted((parts.len() - clients) as u64, "list of steps", "lists of steps"),
+        inputs = counted(journal.inputs.len() as u64, "input", "inputs"),
+        duration = result.virtual_millis()
+    )
 }

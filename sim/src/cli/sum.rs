@@ -1,8 +1,8 @@
 //! `trial sum`: combines the results of a `trial explore` run that was split into parts.
 
-use super::Outcome;
-use super::args::Format;
+use super::options::Format;
 use super::out::Out;
+use super::outcome::CommandOutcome;
 use clap::Args;
 use serde_json::json;
 use simulator::scenarios::problem::Problem;
@@ -20,7 +20,7 @@ use std::path::PathBuf;
 parts, and lists the unfinished parts. It prints each kind of failure once, with its shortest failing scenario. It \
 rejects parts of another search, or of another version of Trial.
 Exit codes: 0 no trial fails, 1 a trial fails, 2 a part is missing, or bad input.")]
-pub struct Sum {
+pub struct SumArguments {
     /// The directory with the partial results, as given to `trial explore --part … --found DIRECTORY`.
     #[arg(value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
@@ -33,7 +33,7 @@ pub struct Sum {
 }
 
 /// Runs `trial sum`.
-pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn sum(arguments: &SumArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let (sum, figures) = parts::Sum::of(&arguments.found)?;
     let parts::Sum { search, summary, millis, longest_millis, missing } = &sum;
     let (question, parts) = (search.to_question()?, search.parts);
@@ -84,5 +84,5 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
                  part: it skips the parts that have finished"
         )));
     }
-    Ok(if summary.failing > 0 { Outcome::Differs } else { Outcome::AsExpected })
+    Ok(if summary.failing > 0 { CommandOutcome::Differs } else { CommandOutcome::AsExpected })
 }

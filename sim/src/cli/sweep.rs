@@ -1,28 +1,89 @@
 //! `trial sweep`: runs one scenario with each value of a setting, and prints a row for each value.
 
-use super::args::{Sweep, SweepFormat as Format};
-use super::options::MOST_SEEDS;
+use super::identity::identity;
+use super::options::{MOST_SEEDS, Overrides, Which, Workers, seeds, settings};
 use super::out::Out;
-use super::run::identity;
+use super::outcome::CommandOutcome;
+use super::sweep::SweepFormat as Format;
 use super::view::{may_write, written};
-use super::{Outcome, jobs, tables};
-use crate::tools::view::bars;
+use crate::analysis::view::bars;
+use crate::formats::tables;
+use clap::{Args, ValueEnum};
 use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::eras;
-use simulator::scenarios::given;
 use simulator::scenarios::parse::read_with;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
 use simulator::scenarios::run::{first_era, run_measured, seed_of};
 use simulator::scenarios::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
 use simulator::scenarios::validate::{ValidScenario, validate_with};
-use std::ops::RangeInclusive;
+use simulator::scenarios::{eras, given, report};
+use simulator::search::jobs;
+use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
+/// Run one scenario with each value of a setting.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial sweep replication/min-isr --set min.insync.replicas=1,2,3
+  trial sweep replication/min-isr --set acks=0,1,all --set min.insync.replicas=1,2
+  trial sweep replication/min-isr --set min.insync.replicas=1,2 --seeds 0..20
+  trial sweep replication/min-isr --set producer-1.acks=1,all --era 2.8 --format json
+  trial sweep replication/min-isr --set acks=1,all --format html    writes min-isr-sweep.html
+
+`sweep` runs the scenario with each value of the setting, and prints a table with a row for each value. With \
+several --set options, there is a row for each combination of values. The first columns count the records that \
+were lost, failed, or got no response. The verdict column names the violated properties. The columns \
+are explained below the table.
+With --seeds, the table shows the median, maximum and minimum over all seeds. The number in brackets is the seed \
+that gave the worst result.
+Exit codes: 0 the table is complete (even if it shows violations), 2 bad input.")]
+pub struct SweepArguments {
+    /// A scenario file, or the name of a built-in scenario.
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// A Kafka setting and the values to compare. By default the setting is changed on every topic, broker or client
+    /// that has it. To change it on only one of them, give its name as a prefix: `NAME.SETTING=V1,V2`. Also takes
+    /// the keys of `machines` and `application`, such as `cores`.
+    #[arg(long, required = true, value_name = "[TARGET.]SETTING=V1,V2,...", value_parser = settings)]
+    pub set: Vec<(String, Vec<String>)>,
+    /// The release and seed of the runs.
+    #[command(flatten)]
+    pub which: Which,
+    /// Run the scenario with each value of the setting and with every seed from A up to, but not including, B.
+    #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
+    pub seeds: Option<Range<u64>>,
+    /// The number of threads for the runs.
+    #[command(flatten)]
+    pub workers: Workers,
+    /// The rules to override.
+    #[command(flatten)]
+    pub overrides: Overrides,
+    /// The output format.
+    #[arg(long, value_enum, default_value = "text")]
+    pub format: SweepFormat,
+    /// The file for the HTML page, or `-` for standard output. By default the file is named after the scenario.
+    #[arg(short, long, value_name = "FILE")]
+    pub output: Option<PathBuf>,
+}
+
+/// The output format of `trial sweep`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub enum SweepFormat {
+    /// A human-readable table.
+    Text,
+    /// JSON, one object per line.
+    Json,
+    /// An HTML page with bar charts.
+    Html,
+    /// The table in Markdown, without a limit on its width.
+    Markdown,
+    /// CSV with all figures, one row per run.
+    Csv,
+}
+
 /// Runs `trial sweep`.
-pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let points = grid(&arguments.set)?;
     // A scenario file may list several Kafka releases, and a setting given with `--set` may not exist in all of them.
@@ -86,7 +147,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
         let page = bars::page(&first.scenario().title, &about, &rows);
         written(&page, place.as_deref(), ": open this HTML page in a browser", out)?;
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Prints the heading of the `trial sweep` output: any remarks about the scenario file, the line `identity` (which
@@ -112,12 +173,12 @@ fn markdown(first: &ValidScenario, seeds: &str, sheet: &Sheet, out: &mut Out) {
 /// Runs `trial sweep --seeds`: runs the scenario with every combination of setting value and seed. For each value,
 /// prints how the results vary across the seeds.
 fn from_seeds(
-    arguments: &Sweep,
+    arguments: &SweepArguments,
     all: &[ValidScenario],
     points: &[Vec<given::Given>],
     seeds: RangeInclusive<u64>,
     out: &mut Out,
-) -> Result<Outcome, Problem> {
+) -> Result<CommandOutcome, Problem> {
     if arguments.format == Format::Html {
         return Err(Problem::new(
             "`--format html` cannot be combined with several seeds: the page shows one run for each \
@@ -194,12 +255,12 @@ fn from_seeds(
             out.line(&format!("\n{note}"));
         }
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Returns the path to which `trial sweep` writes its HTML page, or `None` if the output goes to standard output.
-fn place(arguments: &Sweep) -> Result<Option<PathBuf>, Problem> {
-    let Sweep { file, format, output, .. } = arguments;
+fn place(arguments: &SweepArguments) -> Result<Option<PathBuf>, Problem> {
+    let SweepArguments { file, format, output, .. } = arguments;
     match (format, output) {
         (Format::Html, output) => {
             let stem = file.file_stem().map_or("run".into(), |stem| stem.to_string_lossy());

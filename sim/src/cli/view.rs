@@ -1,23 +1,23 @@
 //! `trial view`: writes a run as a single HTML page, or as data.
 
-use super::Outcome;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
-use super::replay::from_line;
+use super::outcome::CommandOutcome;
+use super::replay_line::from_line;
 use super::session::Session;
+use crate::analysis::recording::compare::play_kept;
+use crate::analysis::recording::file::Recording;
+use crate::analysis::view::beside::side_by_side;
+use crate::analysis::view::model::ViewModel;
+use crate::analysis::view::{mermaid, page, perfetto, trace};
 use crate::harness::simulated::story;
-use crate::tools::recording::compare::play_kept;
-use crate::tools::recording::file::Recording;
-use crate::tools::view::beside::side_by_side;
-use crate::tools::view::{ViewModel, mermaid, page, perfetto, trace};
 use clap::{Args, ValueEnum};
 use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::eras;
-use simulator::scenarios::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{first_era, run_kept, seed_of};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::{eras, parse};
 use simulator::search::explore::found::{is_stream, write_whole};
 use simulator::search::explore::line;
 use std::path::{Path, PathBuf};
@@ -36,7 +36,7 @@ use std::sync::Arc;
 The page is a single file that opens from disk and loads nothing else. Its URL includes the selected moment, so you \
 can send a link to that moment to a colleague who has the file.
 Exit codes: 0 the output is written (even if the run has violations), 2 bad input or a file cannot be written.")]
-pub struct View {
+pub struct ViewArguments {
     /// What to show: a scenario file, a built-in scenario's name, a session file, or a recording of a real cluster. You
     /// can also give the arguments of a `trial replay era=…` line from `trial explore`.
     #[arg(required = true, value_name = "FILE|WORDS")]
@@ -119,9 +119,17 @@ fn json_line(data: &serde_json::Value) -> String {
 }
 
 /// Runs `trial view`.
-pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
-    let View { what, which: Which { era, seed }, overrides, settings, beside, cluster, output, format } =
-        arguments;
+pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+    let ViewArguments {
+        what,
+        which: Which { era, seed },
+        overrides,
+        settings,
+        beside,
+        cluster,
+        output,
+        format,
+    } = arguments;
     let (rule, set) = (&overrides.rule, &settings.set);
     let place = match (output, format) {
         (Some(place), _) if place.as_os_str() == "-" => None,
@@ -173,7 +181,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let usage_hint = if *format == Format::Html { ": open this HTML page in a browser" } else { "" };
     written(&text, place.as_deref(), usage_hint, out)?;
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Writes `text` to a file and prints the file's name, or writes it to standard output if there is no file.
@@ -188,7 +196,7 @@ pub fn written(text: &str, place: Option<&Path>, usage_hint: &str, out: &mut Out
     Ok(())
 }
 
-fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Result<String, Problem> {
+fn of_recording(arguments: &ViewArguments, recording: &Recording, is_plain: bool) -> Result<String, Problem> {
     if !is_plain {
         return Err(Problem::new(format!(
             "{file} is a recording of a real cluster: --era, --seed, --rule, --set and --beside do not apply to it",
@@ -199,8 +207,8 @@ fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Resu
     Ok(arguments.format.write(&ViewModel::of_recording(recording, &played), None))
 }
 
-fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<String, Problem> {
-    let View { which: Which { era, seed }, overrides, settings, beside, format, .. } = arguments;
+fn of_scenario(arguments: &ViewArguments, source: Arc<Source>, out: &Out) -> Result<String, Problem> {
+    let ViewArguments { which: Which { era, seed }, overrides, settings, beside, format, .. } = arguments;
     let parsed = parse::to_run(source)?;
     let asked = era.as_deref().map(eras::read).transpose()?;
     let (ready, other) =

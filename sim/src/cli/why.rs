@@ -1,18 +1,23 @@
 //! `trial why`: explains what led to a failure, what would have prevented it, and when it became likely.
 
-use super::Outcome;
-use super::args::{Format, Why as Arguments};
-use super::jobs::{Spinner, Watch, sampled};
+use super::failing::{Failing, subject};
+use super::options::{Format, futures, moments, time};
 use super::out::Out;
-use super::session::Session;
-use super::shrink::subject;
+use super::outcome::CommandOutcome;
+use super::session::{Session, lifted};
+use crate::harness::explain::Explanation;
+use crate::harness::simulated;
+use clap::Args;
+use serde_json::json;
+use simulator::observers::trace::layout::{PAGE, harmless, wrapped};
 use simulator::scenarios::problem::Problem;
+use simulator::search::jobs::{Spinner, Watch, sampled};
 use simulator::search::processors::Processors;
 use simulator::search::why::analysis::{self, Request, Section, Why};
 use simulator::search::why::case::Case;
 use simulator::search::why::failure::Failure;
 use simulator::search::why::limit::Limit;
-use simulator::search::why::report::{data, section_text};
+use simulator::search::why::report::{data as why_data, data, event_data, event_lines, section_text};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -23,8 +28,45 @@ const BUDGET: Duration = Duration::from_secs(25);
 /// The interval at which the processor time is measured.
 const TICK: Duration = Duration::from_millis(50);
 
+/// Explain why a scenario fails.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:
+  trial why truncation/high-watermark --era 0.10.2
+  trial why groups/double-ownership --moments 200 --futures 50 --format json
+
+`why` prints each part as soon as it knows it:
+1. The run's failures, the event that decided each, and the events that led to the most severe one.
+2. The cause of each failure: a flaw of Kafka, or a setting, a default or a step of the scenario.
+3. The results of reruns with the fix or another setting, without each step, and with each rule of a later Kafka \
+release. \"The run passes\" means that the rerun violates no property and loses no record.
+4. When the failure became likely. From several points in time, it continues the run with other random seeds, and \
+counts how many of these runs fail. Look for a sharp rise in that count.
+
+The same input always gives the same output, unless the time runs out. `why` tells you if that happens.
+Exit codes: 0 the analysis was printed, with or without a cause, 2 bad input, such as a scenario that does not fail.")]
+pub struct WhyArguments {
+    /// The failing scenario, and the failure to explain.
+    #[command(flatten)]
+    pub failing: Failing,
+    /// The approximate number of points in time at which to estimate how likely the failure is. From each point, the
+    /// run is continued several times with other random seeds [default: 72, or fewer for a long run].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
+    pub moments: Option<u64>,
+    /// How many times to continue the run with another random seed from each point in time (see --moments). 0 skips
+    /// this estimate of how likely the failure is [default: 12, or fewer for a long run].
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = futures)]
+    pub futures: Option<u32>,
+    /// The limit on processor time for reruns [default: 25s]. The default does not limit the reruns that --moments or
+    /// --futures ask for.
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    pub budget: Option<Duration>,
+    /// The output format: text, or one JSON object.
+    #[arg(long, default_value = "text")]
+    pub format: Format,
+}
+
 /// Runs `trial why`.
-pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
+pub fn why(arguments: &WhyArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     if let Some(session) = Session::of_failing(&arguments.failing)? {
         return session.why(arguments, out);
     }
@@ -33,14 +75,14 @@ pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
     if arguments.format == Format::Json {
         out.line(&data(&why).to_string());
     }
-    Ok(Outcome::AsExpected)
+    Ok(CommandOutcome::AsExpected)
 }
 
 /// Analyses the failures of a test case. If the format is text, prints each section as soon as it is known.
 pub fn analyse(
     case: &Case,
     failure: Option<Failure>,
-    arguments: &Arguments,
+    arguments: &WhyArguments,
     out: &mut Out,
 ) -> Result<Why, Problem> {
     let used_millis = AtomicU64::new(0);
@@ -93,4 +135,66 @@ fn processor_time(watch: &Watch) -> Duration {
         }
     }
     watch.elapsed()
+}
+
+impl Session {
+    /// Runs `trial why`.
+    pub fn why(&self, arguments: &WhyArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+        if let Some((journal, history, failure)) = self.service_failure(&arguments.failing)? {
+            let explanation = Explanation::of_service(&failure, &history).ok_or_else(|| {
+                Problem::new(format!("{} does not say where records have their id", self.path.display()))
+            })?;
+            match arguments.format {
+                Format::Json => {
+                    let data = json!({
+                        "failure": failure.kind, "era": journal.setup.era.to_string(), "seed": journal.setup.seed,
+                        "message": failure.message, "explanation": explanation,
+                    });
+                    out.line(&harmless(&data.to_string()));
+                }
+                Format::Text => {
+                    out.line(&harmless(&failure.message));
+                    explanation.lines().iter().for_each(|line| out.line(&format!("  {}", harmless(line))));
+                }
+            }
+            return Ok(CommandOutcome::AsExpected);
+        }
+        let mut causes = simulated::why::Causes::default();
+        let (journal, snapshot, failure) =
+            self.failing(&arguments.failing, &mut |world, observed| causes.observe(world, observed), out)?;
+        let events = causes.led_to(journal, &snapshot, &failure);
+        let result = &snapshot.result;
+        let lifted = lifted(&[journal], &failure);
+        let analyse = |out: &mut Out| match &lifted {
+            Ok((case, failure)) => analyse(case, Some(failure.clone()), arguments, out).map(Some),
+            Err(_) => Ok(None),
+        };
+        if arguments.format == Format::Json {
+            let data = json!({
+                "failure": failure.name(), "era": result.era.to_string(), "seed": result.seed,
+                "slice": events.iter().map(event_data).collect::<Vec<_>>(),
+                "scenario": analyse(out)?.as_ref().map(why_data),
+                "no_scenario": lifted.as_ref().err(),
+            });
+            out.line(&harmless(&data.to_string()));
+            return Ok(CommandOutcome::AsExpected);
+        }
+        let heading =
+            format!("Failure of the session in Kafka {} with seed {}: {failure}", result.era, result.seed);
+        out.line(&harmless(&heading));
+        out.line("\nWhat led to the failure");
+        event_lines(&events).iter().for_each(|line| out.line(line));
+        out.line("");
+        let limit = "Recorded requests cannot react to a changed cluster, so a replay cannot show what would have \
+            prevented the failure.";
+        let source = "The rest of this report is about another run with the same failure: a scenario in which \
+            built-in clients replace the real ones.";
+        let paragraph = format!("{limit} {}", lifted.as_ref().err().map_or(source, String::as_str));
+        wrapped(&paragraph, PAGE).iter().for_each(|line| out.line(line));
+        if lifted.is_ok() {
+            out.line("");
+        }
+        analyse(out)?;
+        Ok(CommandOutcome::AsExpected)
+    }
 }

@@ -4,7 +4,8 @@ use simulator::compat::convert::Convert;
 use simulator::compat::grammar::ValidScenario;
 use simulator::scenarios::problem::Problem;
 
-pub use crate::tools::playground::{Subject, Tell, answer};
+pub use crate::analysis::playground::search::Tell;
+pub use crate::analysis::playground::{Subject, answer};
 
 impl Subject {
     pub fn read(&self) -> Result<ValidScenario, Problem> {

@@ -1,3 +1,4 @@
 //! The released module `trial::upgrade`.
 
-pub use crate::tools::upgrade::{Decision, Seen, Setting, Upgrade, json, stories, text};
+pub use crate::analysis::upgrade::changes::{Decision, Setting, Upgrade};
+pub use crate::analysis::upgrade::{Seen, json, stories, text};

@@ -4,7 +4,8 @@ use simulator::compat::convert::Convert;
 use simulator::compat::grammar::ValidScenario;
 use simulator::scenarios::run::RunResult;
 
-pub use crate::tools::view::{Causes, End, Head, Kind, StoryLine as Told, ViewModel, ViewModel as Picture};
+pub use crate::analysis::view::model::{Causes, End, Head, ViewModel, ViewModel as Picture};
+pub use crate::analysis::view::{Kind, StoryLine as Told};
 
 impl<'a> ViewModel<'a> {
     pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
@@ -13,11 +14,11 @@ impl<'a> ViewModel<'a> {
 }
 
 pub mod bars {
-    pub use crate::tools::view::bars::{MARK, page};
+    pub use crate::analysis::view::bars::{MARK, page};
 }
 
 pub mod beside {
-    use crate::tools::view::beside as working;
+    use crate::analysis::view::beside as working;
     use kafka::era::Era;
     use simulator::compat::convert::Convert;
     use simulator::compat::grammar::{Parsed, ValidScenario};
@@ -37,17 +38,17 @@ pub mod beside {
 }
 
 pub mod mermaid {
-    pub use crate::tools::view::mermaid::{MARK, mermaid};
+    pub use crate::analysis::view::mermaid::{MARK, mermaid};
 }
 
 pub mod page {
-    pub use crate::tools::view::page::{MARK, page};
+    pub use crate::analysis::view::page::{MARK, page};
 }
 
 pub mod perfetto {
-    pub use crate::tools::view::perfetto::perfetto;
+    pub use crate::analysis::view::perfetto::perfetto;
 }
 
 pub mod trace {
-    pub use crate::tools::view::trace::{VERSION, trace};
+    pub use crate::analysis::view::trace::{VERSION, trace};
 }

@@ -22,3 +22,4 @@ pub(crate) mod serve;
 pub(crate) mod server;
 pub(crate) mod simulated;
 mod system;
+pub mod system_file;

@@ -2,8 +2,8 @@
 
 use super::faults::{Feed, Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
-use super::history::{Ending, History};
-use super::plan::{Plan, brokers_of};
+use super::history::{Ending, RunHistory};
+use super::plan::{TestPlan, brokers_of};
 use super::processes::{Output, Program, Template};
 use super::server::{self, Event, Options, Reached, Stopped};
 use super::system::{Scope, open_ports};
@@ -19,7 +19,7 @@ const LARGEST_SESSION: u64 = 1 << 30;
 
 /// A run that has ended by itself.
 pub(crate) struct Run {
-    pub history: History,
+    pub history: RunHistory,
     /// Has the files to which the history refers: the session, and the whole output of the instances.
     pub program: Program,
 }
@@ -56,7 +56,7 @@ pub(crate) struct Groundwork {
 ///
 /// # Errors
 /// If the cluster or a shell does not start.
-pub(crate) fn prepare(plan: &Plan, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Template>, Problem> {
+pub(crate) fn prepare(plan: &TestPlan, is_cancelled: &dyn Fn() -> bool) -> Result<Option<Template>, Problem> {
     if plan.system.entries_until_once() == 0 {
         return Ok(None);
     }
@@ -85,7 +85,7 @@ pub(crate) fn prepare(plan: &Plan, is_cancelled: &dyn Fn() -> bool) -> Result<Op
 /// # Errors
 /// If the cluster or the command does not start.
 pub(crate) fn run(
-    plan: &Plan,
+    plan: &TestPlan,
     schedule: &Schedule,
     seed: u64,
     groundwork: &Groundwork,
@@ -100,7 +100,7 @@ pub(crate) fn run(
 }
 
 fn run_scope(
-    plan: &Plan,
+    plan: &TestPlan,
     schedule: &Schedule,
     seed: u64,
     groundwork: &Groundwork,
@@ -143,12 +143,12 @@ fn run_scope(
     drop(host);
     program.hide_passwords(&plan.security.users)?;
     let history =
-        History { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };
+        RunHistory { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };
     Ok(Some(Run { history, program }))
 }
 
 fn start_host<'a>(
-    plan: &Plan,
+    plan: &TestPlan,
     schedule: &Schedule,
     seed: u64,
     program: &Program,

@@ -1,7 +1,7 @@
 //! Runs the calling test as the command of `trial test`.
 
 use super::seeds;
-use crate::cli::test::{Test, in_rust_test};
+use crate::cli::test::{TestArguments, in_rust_test};
 use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 
@@ -50,9 +50,9 @@ pub fn test(options: &[&str], body: impl FnOnce(&str)) {
 }
 
 /// Returns the arguments of `trial test` whose command runs the test `name` of this binary.
-fn arguments(options: &[&str], name: &str) -> Result<Test, Problem> {
+fn arguments(options: &[&str], name: &str) -> Result<TestArguments, Problem> {
     let binary = std::env::current_exe().expect("the test binary has a path");
-    let mut arguments = Test::parse(options, binary.with_file_name("trial-found"))?;
+    let mut arguments = TestArguments::parse(options, binary.with_file_name("trial-found"))?;
     if let Some(seeds) = seeds::asked()? {
         let (first, last) = seeds.into_inner();
         // A range cannot include the largest seed, so a single one is given by itself.

@@ -7,7 +7,7 @@ use crate::engine::kernel::encoding::EventKind;
 use crate::engine::kernel::work::{Item, Work};
 use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::load::{
-    Action, Client, Inbound, MachineSpec, Measurement, Outgoing, RequestTimes, Server, Usage,
+    Action, BrokerMachine, Client, Inbound, MachineSpec, Measurement, Outgoing, RequestTimes, Usage,
 };
 use crate::engine::net::Packet;
 use crate::engine::net::connection::{AcceptorEnd, Direction, OpenerEnd};
@@ -38,7 +38,7 @@ impl World {
         if let Some(server) = &mut machine.server {
             server.set_spec(spec, now);
         } else {
-            let mut server = Server::new(spec, broker, &machine.disk, now);
+            let mut server = BrokerMachine::new(spec, broker, &machine.disk, now);
             server.report_details(self.kernel.load_details);
             machine.disk.list_accesses();
             let open = self.kernel.network.connections.all();
@@ -95,7 +95,7 @@ impl World {
         Client { node, channel, is_broker: matches!(*self.nodes.slot(node).process, Process::Broker(_)) }
     }
 
-    fn server(&mut self, node: NodeId) -> &mut Server {
+    fn server(&mut self, node: NodeId) -> &mut BrokerMachine {
         self.kernel.machines[usize::from(node.0)].server.as_mut().expect("the node's machine is described")
     }
 

@@ -1,13 +1,13 @@
 //! The arguments of `trial test`.
 
-use crate::cli::args::Format;
-use crate::cli::options::{self, Settings, Which, Workers};
-use crate::cli::samples;
+use crate::cli::options::{self, Format, Settings, Which, Workers};
 use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
-use crate::cli::system::ReadSystem;
+use crate::formats::numbers;
+use crate::formats::samples;
 use crate::harness::faults::{Chaos, Optional, Profile};
 use crate::harness::plan::{RemarkKind, Strictness};
+use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date};
 use clap::parser::ValueSource;
 use clap::{Args, FromArgMatches};
@@ -52,7 +52,7 @@ In its arguments, {bootstrap}, {instance}, {dir} and {instance-dir} are replaced
 With --user or --tls, it also gets KAFKA_SECURITY_PROTOCOL, and variables that begin with KAFKA_SASL_ or KAFKA_SSL_.
 Exit codes: 0 every seed is ok, 1 a seed failed, 2 bad input, 130 interrupted."
 )]
-pub struct Test {
+pub struct TestArguments {
     /// A scenario file: a cluster with its topics and steps, or a failure that this command has saved.
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
@@ -174,11 +174,11 @@ pub struct Test {
 }
 
 fn rate(text: &str) -> Result<u32, String> {
-    options::whole(text, 1..=HIGHEST_RATE.into()).map(|rate| rate as u32)
+    numbers::whole(text, 1..=HIGHEST_RATE.into()).map(|rate| rate as u32)
 }
 
 fn percent(text: &str) -> Result<u8, String> {
-    options::whole(text.strip_suffix('%').unwrap_or(text), 0..=90).map(|percent| percent as u8)
+    numbers::whole(text.strip_suffix('%').unwrap_or(text), 0..=90).map(|percent| percent as u8)
 }
 
 fn finding(text: &str) -> Result<String, String> {
@@ -197,14 +197,14 @@ fn findings(of_option: &[String], of_file: &[String]) -> Vec<String> {
     }
 }
 
-impl Test {
+impl TestArguments {
     /// Parses the options of `trial::test`. `found` is the default of `--found`.
-    pub(crate) fn parse(options: &[&str], found: PathBuf) -> Result<Test, Problem> {
-        let parser = Test::augment_args(clap::Command::new("trial::test").no_binary_name(true));
+    pub(crate) fn parse(options: &[&str], found: PathBuf) -> Result<TestArguments, Problem> {
+        let parser = TestArguments::augment_args(clap::Command::new("trial::test").no_binary_name(true));
         let invalid =
             |error: clap::Error| Problem::new(error.to_string().trim_start_matches("error: ").to_owned());
         let matches = parser.try_get_matches_from(options).map_err(invalid)?;
-        let mut arguments = Test::from_arg_matches(&matches).map_err(invalid)?;
+        let mut arguments = TestArguments::from_arg_matches(&matches).map_err(invalid)?;
         if matches.value_source("found") == Some(ValueSource::DefaultValue) {
             arguments.found = found;
         }

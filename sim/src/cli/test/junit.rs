@@ -18,7 +18,7 @@ pub enum Status {
 }
 
 #[derive(Clone)]
-pub struct Case {
+pub struct JunitCase {
     pub name: String,
     pub took: Duration,
     pub status: Status,
@@ -26,20 +26,20 @@ pub struct Case {
     pub lines: Vec<String>,
 }
 
-impl Case {
+impl JunitCase {
     /// Returns a case that is not about one seed.
-    pub fn other(name: String, status: Status, headline: String) -> Case {
-        Case { name, took: Duration::ZERO, status, headline, lines: Vec::new() }
+    pub fn other(name: String, status: Status, headline: String) -> JunitCase {
+        JunitCase { name, took: Duration::ZERO, status, headline, lines: Vec::new() }
     }
 
     /// Returns the case for a search that has no result.
-    pub fn error(headline: String) -> Case {
-        Case::other("trial test".to_owned(), Status::Error, headline)
+    pub fn error(headline: String) -> JunitCase {
+        JunitCase::other("trial test".to_owned(), Status::Error, headline)
     }
 }
 
 /// Writes the report for the service `name`, and creates its directory. `summary` has lines about all cases.
-pub fn write(path: &Path, name: &str, cases: &[Case], summary: &[String]) -> Result<(), Problem> {
+pub fn write(path: &Path, name: &str, cases: &[JunitCase], summary: &[String]) -> Result<(), Problem> {
     let write = || {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
         std::fs::write(path, xml(name, cases, summary)?)
@@ -56,7 +56,7 @@ fn allowed(line: &str) -> String {
     harmless(line).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }
 
-fn xml(name: &str, cases: &[Case], summary: &[String]) -> std::io::Result<Vec<u8>> {
+fn xml(name: &str, cases: &[JunitCase], summary: &[String]) -> std::io::Result<Vec<u8>> {
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let count = |status| cases.iter().filter(|case| case.status == status).count().to_string();
@@ -86,7 +86,7 @@ fn xml(name: &str, cases: &[Case], summary: &[String]) -> std::io::Result<Vec<u8
     Ok([writer.into_inner(), vec![b'\n']].concat())
 }
 
-fn write_case(writer: &mut Writer<Vec<u8>>, class: &str, case: &Case) -> std::io::Result<()> {
+fn write_case(writer: &mut Writer<Vec<u8>>, class: &str, case: &JunitCase) -> std::io::Result<()> {
     let time = seconds(case.took);
     let message = allowed(&case.headline);
     let lines: Vec<String> =

@@ -5,33 +5,34 @@ mod junit;
 mod plan;
 mod print;
 
-pub use arguments::Test;
+pub use arguments::TestArguments;
 
+use super::interrupt;
 use super::out::Out;
-use super::{Outcome, interrupt};
-use crate::harness::search::{Results, Search, name_of};
+use super::outcome::CommandOutcome;
+use crate::harness::search::{Results, SeedSearch, name_of};
 use print::Printer;
 use simulator::scenarios::problem::Problem;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 /// Runs `trial test`.
-pub(super) fn test(arguments: &Test, out: &mut Out) -> Result<Outcome, Problem> {
+pub(super) fn test(arguments: &TestArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let name =
         arguments.system.as_ref().map_or_else(|| name_of(&arguments.command), |path| name_of(&[path.into()]));
     let search = plan_search(arguments, name, interrupt::flag()?, out)?;
     let results = run(&search, Printer::for_command(arguments, &search, out))?;
     Ok(if results.failed().next().is_some() {
-        Outcome::Differs
+        CommandOutcome::Differs
     } else if search.is_interrupted() {
-        Outcome::Interrupted
+        CommandOutcome::Interrupted
     } else {
-        Outcome::AsExpected
+        CommandOutcome::AsExpected
     })
 }
 
 /// Runs the search of the Rust test `name`. Returns its results, and the text that the command would print.
-pub(crate) fn in_rust_test(arguments: &Test, name: &str) -> Result<(Results, String), Problem> {
+pub(crate) fn in_rust_test(arguments: &TestArguments, name: &str) -> Result<(Results, String), Problem> {
     let mut out = Out::captured();
     // The signals of a test's process are not Trial's to handle.
     let interrupted = AtomicBool::new(false);
@@ -42,15 +43,15 @@ pub(crate) fn in_rust_test(arguments: &Test, name: &str) -> Result<(Results, Str
 
 /// Reads the options. If they are invalid, the JUnit report says so, because that of an earlier search may exist.
 fn plan_search<'a>(
-    arguments: &Test,
+    arguments: &TestArguments,
     name: String,
     interrupted: &'a AtomicBool,
     out: &Out,
-) -> Result<Search<'a>, Problem> {
+) -> Result<SeedSearch<'a>, Problem> {
     let search = plan::search(arguments, name.clone(), interrupted, out);
     if let (Err(problem), Some(path)) = (&search, &arguments.junit) {
         // The first problem matters more than one with the report.
-        junit::write(path, &name, &[junit::Case::error(problem.to_string())], &[]).ok();
+        junit::write(path, &name, &[junit::JunitCase::error(problem.to_string())], &[]).ok();
     }
     search
 }
@@ -69,12 +70,17 @@ pub(super) fn on_invalid_arguments(error: &clap::Error) {
     let is_report =
         path.is_file() && std::fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuite"));
     if error.use_stderr() && options.contains(&"test") && is_report {
-        junit::write(path, "trial", &[junit::Case::error(format!("invalid options: {}", error.kind()))], &[])
-            .ok();
+        junit::write(
+            path,
+            "trial",
+            &[junit::JunitCase::error(format!("invalid options: {}", error.kind()))],
+            &[],
+        )
+        .ok();
     }
 }
 
-fn run(search: &Search<'_>, mut printer: Printer<'_>) -> Result<Results, Problem> {
+fn run(search: &SeedSearch<'_>, mut printer: Printer<'_>) -> Result<Results, Problem> {
     match search.run(&mut |progress| printer.on_progress(progress)) {
         Ok(results) => printer.finish(&results).map(|()| results),
         Err(problem) => {

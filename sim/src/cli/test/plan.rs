@@ -1,15 +1,16 @@
-//! Reads the options and the file of `trial test` into a [`Search`].
+//! Reads the options and the file of `trial test` into a [`SeedSearch`].
 
-use super::arguments::Test;
+use super::arguments::TestArguments;
 use crate::cli::out::Out;
-use crate::cli::served::{Cluster, DATE_IN_REAL_TIME};
-use crate::cli::system::{self, ReadSystem};
+use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Optional, Profile};
 use crate::harness::plan::system::System;
-use crate::harness::plan::{Plan, ServicePlan, date_of, with_service};
-use crate::harness::search::{Search, Seeds, Status};
+use crate::harness::plan::{ServicePlan, TestPlan, date_of, with_service};
+use crate::harness::search::{SeedSearch, Seeds, Status};
+use crate::harness::system_file as system;
+use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date, Warn, supervised};
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
@@ -28,11 +29,11 @@ const SYNCS_IN_REAL_TIME: &str = "in real time, Trial does not see which writes 
 
 /// Returns the search for the program `name`, and prints the warnings about its options.
 pub(super) fn search<'a>(
-    arguments: &Test,
+    arguments: &TestArguments,
     name: String,
     interrupted: &'a AtomicBool,
     out: &Out,
-) -> Result<Search<'a>, Problem> {
+) -> Result<SeedSearch<'a>, Problem> {
     if arguments.command.is_empty() && arguments.system.is_none() {
         let help = "give it after `--`, as in: trial test --feed orders -- python billing.py; or give `--system FILE`";
         return Err(Problem::new("there is no command to test").help(help));
@@ -42,7 +43,7 @@ pub(super) fn search<'a>(
             Problem::new(format!("`{}` is a second file", word.display())).help("give only one before `--`")
         );
     }
-    let cluster = Cluster {
+    let cluster = ClusterOptions {
         file: arguments.file.as_deref(),
         era: arguments.which.era.as_deref(),
         brokers: arguments.brokers,
@@ -102,8 +103,8 @@ pub(super) fn search<'a>(
         && cluster.era.is_none()
         && cluster.set.is_empty()
         && profile == Profile::None;
-    Ok(Search {
-        plan: Plan {
+    Ok(SeedSearch {
+        plan: TestPlan {
             setup,
             security,
             service,
@@ -133,7 +134,7 @@ pub(super) fn search<'a>(
 }
 
 /// Reads the file of `--system`, and says what of it the clock does not allow.
-fn read_system(arguments: &Test, clock: Clock, out: &Out) -> Result<Option<ReadSystem>, Problem> {
+fn read_system(arguments: &TestArguments, clock: Clock, out: &Out) -> Result<Option<ReadSystem>, Problem> {
     let Some(path) = &arguments.system else { return Ok(None) };
     let mut read = system::read(path, arguments.rate)?;
     if !arguments.expect.is_empty() {
@@ -178,7 +179,7 @@ fn check_steps_in_real_time(ready: &ValidScenario) -> Result<(), Problem> {
     Ok(())
 }
 
-fn seeds(arguments: &Test, of_file: Option<u64>) -> Seeds {
+fn seeds(arguments: &TestArguments, of_file: Option<u64>) -> Seeds {
     let part = arguments.part.unwrap_or(Part { number: 1, of: 1 });
     match (arguments.which.seed, &arguments.seeds, of_file) {
         (None, None, _) if arguments.budget.is_some() => Seeds { first: 0, count: None, part },
@@ -243,7 +244,7 @@ fn warn_once(out: &Out) -> Warn {
 }
 
 /// Returns the clock that the options ask for, or else the virtual one if it works.
-fn clock(arguments: &Test, out: &Out) -> Result<Clock, Problem> {
+fn clock(arguments: &TestArguments, out: &Out) -> Result<Clock, Problem> {
     let only_virtual = [
         ("--twice", arguments.twice, "in real time, no run repeats exactly"),
         ("--date", arguments.date.is_some(), "in real time, the command sees the machine's date"),

@@ -1,19 +1,19 @@
 //! Prints the results of `trial test` as text or JSON, and keeps its JUnit report up to date.
 
-use super::arguments::Test;
-use super::junit::{self, Case, Status};
-use crate::cli::args::Format;
+use super::arguments::TestArguments;
+use super::junit::{self, JunitCase, Status};
 use crate::cli::interrupt;
-use crate::cli::new::quoted;
+use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::security::command_words;
-use crate::harness::checks::{Judged, Outcome};
+use crate::formats::shell::quoted;
+use crate::harness::checks::{Judged, SeedOutcome};
 use crate::harness::explain::coverage;
 use crate::harness::faults::Optional;
 use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{Fault, History};
+use crate::harness::history::{Fault, RunHistory};
 use crate::harness::plan::RemarkKind;
-use crate::harness::search::{Progress, Repeat, Results, Search, SeedResult, Shrinking, Shrunk};
+use crate::harness::search::{Progress, Repeat, Results, SeedResult, SeedSearch, Shrinking, Shrunk};
 use crate::host::{Clock, Concern};
 use kafka::time::Micros;
 use serde_json::{Value, json};
@@ -24,15 +24,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 pub(super) struct Printer<'a> {
-    arguments: &'a Test,
-    search: &'a Search<'a>,
+    arguments: &'a TestArguments,
+    search: &'a SeedSearch<'a>,
     out: &'a mut Out,
     /// The words after the file in the command line that tests a fix. A Rust test has no such line.
     again: Option<String>,
     /// The caveats that were printed. Most are the same for all seeds.
     caveats: BTreeSet<String>,
     /// The test case of each seed so far, if there is a JUnit report.
-    cases: BTreeMap<u64, Case>,
+    cases: BTreeMap<u64, JunitCase>,
     /// The lines of that report about all seeds.
     summary: Vec<String>,
 }
@@ -50,7 +50,7 @@ fn saved_scenario(result: &SeedResult) -> Option<&PathBuf> {
 }
 
 impl<'a> Printer<'a> {
-    pub fn new(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
+    pub fn new(arguments: &'a TestArguments, search: &'a SeedSearch<'a>, out: &'a mut Out) -> Printer<'a> {
         Printer {
             arguments,
             search,
@@ -63,7 +63,11 @@ impl<'a> Printer<'a> {
     }
 
     /// Returns a printer that also says with which command a fix is tested.
-    pub fn for_command(arguments: &'a Test, search: &'a Search<'a>, out: &'a mut Out) -> Printer<'a> {
+    pub fn for_command(
+        arguments: &'a TestArguments,
+        search: &'a SeedSearch<'a>,
+        out: &'a mut Out,
+    ) -> Printer<'a> {
         let mut words: Vec<String> = arguments.security.as_arguments().collect();
         if arguments.isolated {
             words.push("--isolated".to_owned());
@@ -84,8 +88,8 @@ impl<'a> Printer<'a> {
             Progress::Begins(results) => {
                 // A path that cannot be written is reported before any seed runs. If Trial is killed, this
                 // report stays.
-                self.write_junit(Some(Case::error("the search has not finished".to_owned())))?;
-                let Search { name, plan, jobs, budget, .. } = self.search;
+                self.write_junit(Some(JunitCase::error("the search has not finished".to_owned())))?;
+                let SeedSearch { name, plan, jobs, budget, .. } = self.search;
                 let mut seeds =
                     results.left.map_or("seeds".to_owned(), |left| counted(left, "seed", "seeds"));
                 seeds.extend(
@@ -131,7 +135,7 @@ impl<'a> Printer<'a> {
 
     /// Adds the problem that has ended the search to the JUnit report, unless that is what cannot be written.
     pub fn on_problem(&self, problem: &Problem) {
-        self.write_junit(Some(Case::error(problem.to_string()))).ok();
+        self.write_junit(Some(JunitCase::error(problem.to_string()))).ok();
     }
 
     pub fn finish(mut self, results: &Results) -> Result<(), Problem> {
@@ -148,7 +152,7 @@ impl<'a> Printer<'a> {
             failures => format!("{failures} of {seeds} FAILED"),
         };
         let is_not_judged =
-            |result: &&SeedResult| !result.fails() && matches!(result.outcome, Outcome::NotJudged(_));
+            |result: &&SeedResult| !result.fails() && matches!(result.outcome, SeedOutcome::NotJudged(_));
         let not_judged = results.seeds.iter().filter(is_not_judged).count();
         if not_judged > 0 {
             line += &format!(", {not_judged} of them not judged");
@@ -191,7 +195,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    fn print_seed(&mut self, result: &SeedResult, history: &History, judged: &Judged) {
+    fn print_seed(&mut self, result: &SeedResult, history: &RunHistory, judged: &Judged) {
         for caveat in &history.caveats {
             let heading = match caveat.concern {
                 Concern::Repeat => "warning: a run may not repeat",
@@ -207,9 +211,9 @@ impl<'a> Printer<'a> {
             return self.out.line(&harmless(&self.json(result, history, judged).to_string()));
         }
         let verdict = match result.outcome {
-            Outcome::Failed(_) => "FAILS",
+            SeedOutcome::Failed(_) => "FAILS",
             _ if result.fails() => "DIFFERS",
-            Outcome::Passed | Outcome::NotJudged(_) => "ok",
+            SeedOutcome::Passed | SeedOutcome::NotJudged(_) => "ok",
         };
         self.say(
             format!("seed {} {verdict}: {}", result.seed, result.report.headline)
@@ -222,7 +226,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    fn json(&self, result: &SeedResult, history: &History, judged: &Judged) -> Value {
+    fn json(&self, result: &SeedResult, history: &RunHistory, judged: &Judged) -> Value {
         let cluster = &history.clusters[judged.cluster];
         json!({
             "seed": result.seed,
@@ -308,7 +312,7 @@ impl<'a> Printer<'a> {
             return;
         }
         let without_fault = result.untested.iter().find(|remark| remark.kind == RemarkKind::NoFault);
-        let mut case = Case {
+        let mut case = JunitCase {
             name: format!("seed {}", result.seed),
             took: result.took,
             status: Status::Passed,
@@ -320,7 +324,7 @@ impl<'a> Printer<'a> {
         } else if let Some(remark) = without_fault {
             case.status = Status::Skipped;
             case.lines.insert(0, std::mem::replace(&mut case.headline, remark.line()));
-        } else if matches!(result.outcome, Outcome::NotJudged(_)) {
+        } else if matches!(result.outcome, SeedOutcome::NotJudged(_)) {
             case.status = Status::Skipped;
         }
         self.cases.insert(result.seed, case);
@@ -344,18 +348,18 @@ impl<'a> Printer<'a> {
     }
 
     /// Returns the case for the seeds that have not run, if there are any, or if shrinking was interrupted.
-    fn case_of_rest(&self, results: &Results) -> Option<Case> {
+    fn case_of_rest(&self, results: &Results) -> Option<JunitCase> {
         let name = results.left.map_or("more seeds".to_owned(), |left| format!("{left} more seeds"));
         if self.search.is_interrupted() {
-            return Some(Case::other(name, Status::Error, format!("stopped by {}", interrupt::cause())));
+            return Some(JunitCase::other(name, Status::Error, format!("stopped by {}", interrupt::cause())));
         }
-        self.rest(results).map(|(status, why)| Case::other(name, status, why))
+        self.rest(results).map(|(status, why)| JunitCase::other(name, status, why))
     }
 
     /// Writes the cases of the seeds so far, followed by `last`.
-    fn write_junit(&self, last: Option<Case>) -> Result<(), Problem> {
+    fn write_junit(&self, last: Option<JunitCase>) -> Result<(), Problem> {
         let Some(path) = &self.arguments.junit else { return Ok(()) };
-        let cases: Vec<Case> = self.cases.values().cloned().chain(last).collect();
+        let cases: Vec<JunitCase> = self.cases.values().cloned().chain(last).collect();
         junit::write(path, &self.search.name, &cases, &self.summary)
     }
 }

@@ -26,7 +26,7 @@ mod tests;
 mod verdict;
 
 pub(crate) use baseline::named;
-pub(crate) use outcome::{Failure, Judged, Outcome, Unjudged};
+pub(crate) use outcome::{Judged, SeedFailure, SeedOutcome, Unjudged};
 pub(crate) use parts::excerpts;
 pub(crate) use system::accepted;
-pub(crate) use verdict::Verdict;
+pub(crate) use verdict::SessionVerdict;

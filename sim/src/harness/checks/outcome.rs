@@ -3,20 +3,20 @@
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
 use super::service::limit_reached;
-use super::verdict::Verdict;
+use super::verdict::SessionVerdict;
 use crate::harness::history::audit::{Application, Loss};
-use crate::harness::history::{Check, ClusterHistory, History};
+use crate::harness::history::{Check, ClusterHistory, RunHistory};
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Outcome {
+pub(crate) enum SeedOutcome {
     Passed,
-    Failed(Failure),
+    Failed(SeedFailure),
     NotJudged(Unjudged),
 }
 
 /// How a run has failed. Two runs with the same value count as having the same failure.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Failure {
+pub(crate) enum SeedFailure {
     Service(Kind),
     /// A step has failed, a client has lost records, or the application's reports show a failure.
     Other,
@@ -30,28 +30,28 @@ pub(crate) enum Unjudged {
     NoRequest,
 }
 
-impl Outcome {
+impl SeedOutcome {
     pub fn is_failure(self) -> bool {
-        matches!(self, Outcome::Failed(_))
+        matches!(self, SeedOutcome::Failed(_))
     }
 
-    fn of(cluster: &ClusterHistory, verdict: &Verdict) -> Outcome {
+    fn of(cluster: &ClusterHistory, verdict: &SessionVerdict) -> SeedOutcome {
         let audit = &cluster.audit;
         let limit = cluster.service.as_ref().and_then(limit_reached);
         let has_lost = audit.records.dropped_as_duplicates > 0
             || audit.application.as_ref().is_some_and(|application| is_to_blame(application, cluster));
         if let Some(failure) = verdict.service.as_ref().and_then(|service| service.failures.first()) {
-            Outcome::Failed(Failure::Service(failure.kind))
+            SeedOutcome::Failed(SeedFailure::Service(failure.kind))
         } else if !audit.failed_steps.is_empty() || has_lost {
-            Outcome::Failed(Failure::Other)
+            SeedOutcome::Failed(SeedFailure::Other)
         } else if let Some(reason) = limit {
-            Outcome::NotJudged(Unjudged::AtLimit(reason))
+            SeedOutcome::NotJudged(Unjudged::AtLimit(reason))
         } else if !audit.has_requests
             && !cluster.service.as_ref().is_some_and(|service| service.plan.is_system())
         {
-            Outcome::NotJudged(Unjudged::NoRequest)
+            SeedOutcome::NotJudged(Unjudged::NoRequest)
         } else {
-            Outcome::Passed
+            SeedOutcome::Passed
         }
     }
 }
@@ -74,17 +74,17 @@ fn is_to_blame(application: &Application, cluster: &ClusterHistory) -> bool {
 
 /// The outcome of a run, which is that of its first cluster that has failed, or else of its last one.
 pub(crate) struct Judged {
-    pub outcome: Outcome,
+    pub outcome: SeedOutcome,
     /// The index of that cluster.
     pub cluster: usize,
-    pub verdict: Verdict,
+    pub verdict: SessionVerdict,
 }
 
 impl Judged {
-    pub fn of(history: &History) -> Judged {
+    pub fn of(history: &RunHistory) -> Judged {
         for (index, cluster) in history.clusters.iter().enumerate() {
-            let verdict = Verdict::of(cluster);
-            let outcome = Outcome::of(cluster, &verdict);
+            let verdict = SessionVerdict::of(cluster);
+            let outcome = SeedOutcome::of(cluster, &verdict);
             if outcome.is_failure() || index + 1 == history.clusters.len() {
                 return Judged { outcome, cluster: index, verdict };
             }
@@ -94,7 +94,7 @@ impl Judged {
 
     /// Returns the failure of the service that has decided the outcome.
     pub fn service_failure(&self) -> Option<&ServiceFailure> {
-        let Outcome::Failed(Failure::Service(kind)) = self.outcome else { return None };
+        let SeedOutcome::Failed(SeedFailure::Service(kind)) = self.outcome else { return None };
         self.verdict.service.as_ref()?.failures.iter().find(|failure| failure.kind == kind)
     }
 }

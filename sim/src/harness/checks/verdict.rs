@@ -7,7 +7,7 @@ use crate::harness::history::audit::Audit;
 use serde::Serialize;
 
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Verdict {
+pub(crate) struct SessionVerdict {
     /// Whether no property was violated, and neither the application, its client library nor a step has failed. A loss
     /// that the settings allow, such as with `acks=1`, counts only if the application reported the record as
     /// acknowledged.
@@ -22,8 +22,8 @@ pub(crate) struct Verdict {
     pub service: Option<ServiceVerdict>,
 }
 
-impl Verdict {
-    pub fn of(cluster: &ClusterHistory) -> Verdict {
+impl SessionVerdict {
+    pub fn of(cluster: &ClusterHistory) -> SessionVerdict {
         let audit = cluster.audit.clone();
         let service = cluster.service.as_ref().map(|service| ServiceVerdict::of(service, cluster));
         let is_ok = audit.violations.is_empty()
@@ -31,7 +31,7 @@ impl Verdict {
             && audit.records.dropped_as_duplicates == 0
             && audit.application.as_ref().is_none_or(|application| !application.fails)
             && service.as_ref().is_none_or(|service| service.failures.is_empty());
-        Verdict { is_ok, summary: summary::lines(&audit, service.as_ref(), is_ok), audit, service }
+        SessionVerdict { is_ok, summary: summary::lines(&audit, service.as_ref(), is_ok), audit, service }
     }
 
     /// Returns the lines about the records that Kafka has lost, and about violated properties.

@@ -6,7 +6,7 @@ use super::java::jars::Build;
 use super::java::launcher::Launcher;
 use super::layout::Layout;
 use super::play::player::Player;
-use super::real::cluster::Cluster;
+use super::real::cluster::RealCluster;
 use super::real::network::Network;
 use super::support;
 use crate::harness::history::facts::Facts;
@@ -37,7 +37,7 @@ const LONGEST_RUN: Time = Time(30 * 60 * 1_000_000);
 const DAY_MILLIS: i64 = 86_400_000;
 
 /// A scenario that real Kafka can play, with Trial's result.
-pub(crate) struct Case {
+pub(crate) struct ConfirmedCase {
     pub ready: ValidScenario,
     pub era: Era,
     pub seed: u64,
@@ -70,17 +70,17 @@ pub(crate) fn prepare(
         let era = Era::of(release);
         let training =
             validate(parse(Source::of("training.json", include_str!("training.json")))?, Some(&era), &[])?;
-        Ok(Case::new(training, era, 0)?.run(&installation, None, is_cancelled)?.loaded_classes)
+        Ok(ConfirmedCase::new(training, era, 0)?.run(&installation, None, is_cancelled)?.loaded_classes)
     })?;
     Ok(installation)
 }
 
-impl Case {
+impl ConfirmedCase {
     /// Runs the scenario on Trial, and starts no process.
     ///
     /// # Errors
     /// If a part of the scenario has no real counterpart.
-    pub fn new(mut ready: ValidScenario, era: Era, seed: u64) -> Result<Case, Problem> {
+    pub fn new(mut ready: ValidScenario, era: Era, seed: u64) -> Result<ConfirmedCase, Problem> {
         let layout = Layout::of(&ready, &era);
         support::check(&ready, &era, &layout).map_err(|found| ready.place(found))?;
         Arc::make_mut(&mut ready.parsed.scenario).steps.push(Step::RunFor(Span(SETTLING)));
@@ -91,7 +91,7 @@ impl Case {
                 problem.help(format!("a real run can last {} of virtual time", Span(Micros(LONGEST_RUN.0))))
             );
         }
-        Ok(Case { ready, era, seed, layout, simulation })
+        Ok(ConfirmedCase { ready, era, seed, layout, simulation })
     }
 
     pub fn simulated(&self) -> &Facts {
@@ -126,7 +126,7 @@ impl Case {
         let host = supervised::start(options).map_err(failed)?;
         let seen_root = host.alias_of_directory().unwrap_or(directory.path()).join(RunDirectory::SHARED);
         let network = Network::new(spec.network, self.seed);
-        let cluster = Cluster::new(host, &launcher, seen_root, network, &spec.disks).map_err(failed)?;
+        let cluster = RealCluster::new(host, &launcher, seen_root, network, &spec.disks).map_err(failed)?;
         let mut player = Player::new(cluster, &self.ready, &self.era, &self.simulation);
         let run = player.play().map(|not_reached| {
             let caveats = player.cluster.host.caveats().into_iter();

@@ -1,6 +1,6 @@
 //! Tests which differences between two runs the comparison reports, and which it leaves to timing.
 
-use super::Case;
+use super::ConfirmedCase;
 use super::comparison::compare;
 use crate::harness::history::facts::Facts;
 use simulator::scenarios::builtin::locate;
@@ -12,7 +12,7 @@ type Change = fn(&mut Facts);
 fn check(story: &str, changes: &[(Change, &[&str])]) {
     let ready = parse::read(&locate(story.as_ref()), None, &[]).unwrap();
     let era = ready.eras[0].clone();
-    let case = Case::new(ready, era, 0).unwrap();
+    let case = ConfirmedCase::new(ready, era, 0).unwrap();
     for (change, expected) in changes {
         let mut real = case.simulated().clone();
         change(&mut real);

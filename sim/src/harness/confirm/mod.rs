@@ -17,7 +17,7 @@ mod real;
 mod settings;
 mod support;
 
-pub(crate) use case::{Case, RealRun, prepare};
+pub(crate) use case::{ConfirmedCase, RealRun, prepare};
 pub(crate) use comparison::Row;
 pub(crate) use java::installation::Installation;
 pub(crate) use java::jars::Build;

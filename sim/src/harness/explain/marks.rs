@@ -1,13 +1,13 @@
 //! The lines that Trial adds to the saved log of an instance: its starts and exits, and the faults that may concern it.
 
 use super::wording::{Event, seconds};
-use crate::harness::history::{History, Mark};
+use crate::harness::history::{Mark, RunHistory};
 use kafka::collections::SharedSort;
 use simulator::simulation::incidents::What;
 use simulator::simulation::instances::InstanceId;
 
 /// Returns the marks in the order of time. A run with resets has none, because the time of each cluster begins anew.
-pub(crate) fn marks_for(instance: InstanceId, history: &History) -> Vec<Mark> {
+pub(crate) fn marks_for(instance: InstanceId, history: &RunHistory) -> Vec<Mark> {
     let [cluster] = &history.clusters[..] else { return Vec::new() };
     let mut events = Vec::new();
     for incident in &cluster.incidents {

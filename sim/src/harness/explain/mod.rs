@@ -23,5 +23,5 @@ pub(crate) use diagram::{Diagram, PrintedLine};
 pub(crate) use explanation::Explanation;
 pub(crate) use life::Life;
 pub(super) use marks::marks_for;
-pub(crate) use report::Report;
+pub(crate) use report::FailureReport;
 pub(super) use wording::{stall, story_of_transfer};

@@ -4,8 +4,8 @@ use super::explanation::Explanation;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::service::ServiceVerdict;
-use crate::harness::checks::{Failure, Judged, Outcome, Unjudged};
-use crate::harness::history::{ClusterHistory, History};
+use crate::harness::checks::{Judged, SeedFailure, SeedOutcome, Unjudged};
+use crate::harness::history::{ClusterHistory, RunHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use crate::host::{Caveat, Concern};
 use simulator::observers::trace::layout::{abbreviated, counted};
@@ -32,30 +32,30 @@ const MOST_CAVEATS: usize = 5;
 const LONGEST_LINE: usize = 200;
 
 /// The text may quote the user's program, so it must be escaped for the place where it is shown.
-pub(crate) struct Report {
+pub(crate) struct FailureReport {
     pub headline: String,
     /// The lines below the headline. They begin with those of the explanation.
     pub lines: Vec<String>,
     pub explanation: Option<Explanation>,
 }
 
-impl Report {
+impl FailureReport {
     /// `fails_without_faults` says whether the expectation that has failed does so in a run without faults too.
-    pub fn of(history: &History, judged: &Judged, fails_without_faults: bool) -> Report {
+    pub fn of(history: &RunHistory, judged: &Judged, fails_without_faults: bool) -> FailureReport {
         let cluster = &history.clusters[judged.cluster];
         let verdict = &judged.verdict;
         let service = verdict.service.as_ref().expect("a run of `trial test` has a `service` step");
-        let mut report = if judged.outcome == Outcome::Failed(Failure::Other) {
+        let mut report = if judged.outcome == SeedOutcome::Failed(SeedFailure::Other) {
             let (first, rest) = verdict.summary.split_first().expect("a verdict has a line");
-            Report {
+            FailureReport {
                 headline: first.trim_end_matches(':').to_owned(),
                 lines: rest.to_vec(),
                 explanation: None,
             }
         } else {
             let mut report = match judged.service_failure() {
-                Some(failure) => Report::of_failure(failure, service, cluster, fails_without_faults),
-                None => Report {
+                Some(failure) => FailureReport::of_failure(failure, service, cluster, fails_without_faults),
+                None => FailureReport {
                     headline: totals(judged.outcome, service, history, cluster),
                     lines: Vec::new(),
                     explanation: None,
@@ -99,7 +99,7 @@ impl Report {
         service: &ServiceVerdict,
         cluster: &ClusterHistory,
         fails_without_faults: bool,
-    ) -> Report {
+    ) -> FailureReport {
         let mut explanation = Explanation::of_service(failure, cluster);
         // Reading aborted input and reusing a sequence number are mistakes, whatever the service is meant to write.
         let is_established =
@@ -124,7 +124,7 @@ impl Report {
         for other in service.failures.iter().filter(|other| other.message != failure.message) {
             lines.push(format!("also: {}", other.message));
         }
-        Report { headline: failure.message.clone(), lines, explanation }
+        FailureReport { headline: failure.message.clone(), lines, explanation }
     }
 }
 
@@ -145,12 +145,19 @@ fn about_virtual_time(caveats: &[Caveat]) -> Vec<String> {
 }
 
 /// Returns what a run without a failure has checked.
-fn totals(outcome: Outcome, service: &ServiceVerdict, history: &History, cluster: &ClusterHistory) -> String {
+fn totals(
+    outcome: SeedOutcome,
+    service: &ServiceVerdict,
+    history: &RunHistory,
+    cluster: &ClusterHistory,
+) -> String {
     let mut clauses = match outcome {
-        Outcome::NotJudged(Unjudged::AtLimit(reason)) => vec![format!("not judged: {reason}")],
-        Outcome::NotJudged(Unjudged::NoRequest) => vec!["not judged: the command sent no request".to_owned()],
-        Outcome::Passed => service.totals(),
-        Outcome::Failed(_) => unreachable!("a failure has its own headline"),
+        SeedOutcome::NotJudged(Unjudged::AtLimit(reason)) => vec![format!("not judged: {reason}")],
+        SeedOutcome::NotJudged(Unjudged::NoRequest) => {
+            vec!["not judged: the command sent no request".to_owned()]
+        }
+        SeedOutcome::Passed => service.totals(),
+        SeedOutcome::Failed(_) => unreachable!("a failure has its own headline"),
     };
     if let Some(processed) = cluster.audit.application.as_ref().and_then(|application| application.processed)
     {
@@ -191,7 +198,7 @@ fn is_fatal(incident: &Incident) -> bool {
 }
 
 /// Returns the end of the output of the instances that may show the cause of a failure.
-fn output(failure: &ServiceFailure, history: &History) -> Vec<String> {
+fn output(failure: &ServiceFailure, history: &RunHistory) -> Vec<String> {
     if let Some(last_lines) = &failure.output {
         return quoted("the command", last_lines);
     }
@@ -219,7 +226,7 @@ fn quoted(name: &str, last_lines: &[String]) -> Vec<String> {
 fn last_words_of_idle_instance(
     service: &ServiceVerdict,
     judged: &Judged,
-    history: &History,
+    history: &RunHistory,
 ) -> Option<String> {
     let remark = service.own_line_remarks().find(|remark| remark.kind == RemarkKind::IdleInstance)?;
     let printed = history.printed.iter().find(|printed| Some(printed.instance) == remark.instance)?;

@@ -12,7 +12,7 @@ use crate::harness::history::traffic::{About, Followed, StoredOffset, Traffic};
 use kafka::collections::{Collect, SharedSort};
 use kafka::ids::Offset;
 use kafka::time::{Micros, Time};
-use simulator::observers::checkers::external::{FailOn, Report};
+use simulator::observers::checkers::external::{ApplicationReport, FailOn};
 use simulator::observers::trace::layout::counted;
 use simulator::scenarios::words::Span;
 use std::ops::RangeInclusive;
@@ -22,7 +22,7 @@ const MOST_OF_A_KIND: usize = 4;
 
 pub(super) fn followed(
     failure: &RecordFailure,
-    reports: &[(Time, Report)],
+    reports: &[(Time, ApplicationReport)],
     cluster: &ClusterHistory,
 ) -> Followed {
     let others = neighbours(&failure.id, reports, cluster).map_or(Vec::new(), Vec::from);
@@ -32,7 +32,11 @@ pub(super) fn followed(
 /// Returns the ids before and after `id` among those that were reported as acknowledged and are not lost: in the order
 /// of the reports, and in numerical order. A client gives up on a record long after it was sent, so neither order alone
 /// shows when the application sent it. Returns `None` unless all four exist.
-fn neighbours(id: &str, reports: &[(Time, Report)], cluster: &ClusterHistory) -> Option<[Box<str>; 4]> {
+fn neighbours(
+    id: &str,
+    reports: &[(Time, ApplicationReport)],
+    cluster: &ClusterHistory,
+) -> Option<[Box<str>; 4]> {
     let lost = cluster.audit.application.as_ref()?.lost.iter().map(|other| &**other).collect_set();
     let all = reports.iter().flat_map(|(_, report)| &report.acknowledged).map(|other| &**other);
     let mut all: Vec<&str> = all.filter(|other| *other == id || !lost.contains(other)).collect();
@@ -48,7 +52,7 @@ fn neighbours(id: &str, reports: &[(Time, Report)], cluster: &ClusterHistory) ->
 
 pub(super) fn account(
     failure: &RecordFailure,
-    reports: &[(Time, Report)],
+    reports: &[(Time, ApplicationReport)],
     traffic: &Traffic,
     cluster: &ClusterHistory,
 ) -> Account {
@@ -57,7 +61,7 @@ pub(super) fn account(
 
 struct Selection<'a> {
     failure: &'a RecordFailure,
-    reports: &'a [(Time, Report)],
+    reports: &'a [(Time, ApplicationReport)],
     traffic: &'a Traffic,
     cluster: &'a ClusterHistory,
     account: Account,

@@ -6,7 +6,7 @@ use super::theme::Share;
 use super::{settings, steps};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
-use crate::harness::plan::{Plan, ServicePlan, Setup, with_service};
+use crate::harness::plan::{ServicePlan, Setup, TestPlan, with_service};
 use crate::host::Date;
 use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
@@ -127,7 +127,7 @@ impl Schedule {
     }
 
     /// Returns the date at which the programs of a run in virtual time begin.
-    pub fn date(&self, plan: &Plan) -> Date {
+    pub fn date(&self, plan: &TestPlan) -> Date {
         // The times in explanations count from the start of the cluster, and should be those in a service's own log.
         let mut later =
             if plan.service.is_fed() { Duration::from_micros(USUAL_START_UP.0) } else { Duration::ZERO };
@@ -143,7 +143,7 @@ impl Schedule {
     ///
     /// # Errors
     /// If the scenario is invalid.
-    pub fn added_settings(&self, plan: &Plan) -> Result<Vec<Given>, Problem> {
+    pub fn added_settings(&self, plan: &TestPlan) -> Result<Vec<Given>, Problem> {
         self.settings_of.map_or(Ok(Vec::new()), |seed| settings::of_seed(plan, seed))
     }
 
@@ -152,7 +152,7 @@ impl Schedule {
     ///
     /// # Errors
     /// If the scenario is invalid.
-    pub fn setup(&self, plan: &Plan, seed: u64) -> Result<Setup, Problem> {
+    pub fn setup(&self, plan: &TestPlan, seed: u64) -> Result<Setup, Problem> {
         let mut service = plan.setup.scenario.scenario.service().expect("a plan has a service").clone();
         if self.expires_on_exit && plan.service.is_fed() && !service.expire_on_exit {
             service.expire_on_exit = true;

@@ -1,7 +1,7 @@
 //! The settings that some seeds give a cluster, because some errors are injected only where Kafka could give them.
 
 use super::theme::{Share, Theme};
-use crate::harness::plan::{Plan, WrittenFaults};
+use crate::harness::plan::{TestPlan, WrittenFaults};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use simulator::scenarios::eras::has_quorum;
@@ -17,7 +17,7 @@ const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 ///
 /// # Errors
 /// If the scenario is invalid.
-pub(super) fn of_seed(plan: &Plan, seed: u64) -> Result<Vec<Given>, Problem> {
+pub(super) fn of_seed(plan: &TestPlan, seed: u64) -> Result<Vec<Given>, Problem> {
     // Written faults keep their meaning, and a test may assert on the cluster's settings.
     if !plan.service.is_fed() || plan.service.written_faults != WrittenFaults::None {
         return Ok(Vec::new());

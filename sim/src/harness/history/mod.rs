@@ -16,5 +16,5 @@ pub(crate) use logs::{
     Entry, InKafka, Lane, Log, Logs, Place, Position, Positions, Removal, State, entries_of,
 };
 pub(crate) use run::{
-    ClusterHistory, Ending, Fault, History, Mark, Observations, Printed, Recording, ServiceHistory,
+    ClusterHistory, Ending, Fault, Mark, Observations, Printed, Recording, RunHistory, ServiceHistory,
 };

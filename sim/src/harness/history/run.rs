@@ -13,7 +13,7 @@ use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use simulator::observers::checkers::external::Report;
+use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
 use simulator::search::why::failure::Failure;
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A run that has ended by itself.
-pub(crate) struct History {
+pub(crate) struct RunHistory {
     /// The clusters in their order. There is at least one, and only a test that calls `/reset` has more.
     pub clusters: Vec<ClusterHistory>,
     /// Whether the schedule of the run had random faults.
@@ -35,7 +35,7 @@ pub(crate) struct History {
     pub caveats: Vec<Caveat>,
 }
 
-impl History {
+impl RunHistory {
     /// Returns the hash of all clusters together.
     pub fn hash(&self) -> u64 {
         self.clusters.iter().fold(0, |hash, cluster| hash.rotate_left(7) ^ cluster.hash)
@@ -223,7 +223,7 @@ pub(crate) trait Recording: Send {
     fn faults(&self) -> Vec<FaultSpan>;
 
     /// Returns what the application has sent to `POST /report`.
-    fn reports(&self) -> Vec<(Time, Report)>;
+    fn reports(&self) -> Vec<(Time, ApplicationReport)>;
 
     /// Returns the known flaws that cause a failure of Kafka, each as its name and source.
     fn known_causes(&self, failure: &Failure) -> Vec<String>;

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use system::System;
 
 /// What all runs of one `trial test` have in common.
-pub(crate) struct Plan {
+pub(crate) struct TestPlan {
     /// The cluster. Its scenario has the `service` step from which `service` was read.
     pub setup: Setup,
     pub security: Security,

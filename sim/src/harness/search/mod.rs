@@ -10,7 +10,7 @@ mod shrink;
 mod without_faults;
 
 pub(crate) use found::name_of;
-pub(crate) use options::{Search, Seeds, Status};
+pub(crate) use options::{SeedSearch, Seeds, Status};
 pub(crate) use repeat::Repeat;
 pub(crate) use results::{Progress, Results, SeedResult, Shrinking};
 pub(crate) use shrink::Shrunk;

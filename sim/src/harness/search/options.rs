@@ -2,7 +2,7 @@
 
 use crate::harness::faults::{Chaos, Feed, Schedule};
 use crate::harness::history::Fault;
-use crate::harness::plan::Plan;
+use crate::harness::plan::TestPlan;
 use crate::harness::server::Reached;
 use simulator::scenarios::limits::SERVED_FILE_BYTES;
 use simulator::scenarios::problem::Problem;
@@ -30,8 +30,8 @@ pub(crate) struct Status {
     pub reached: Reached,
 }
 
-pub(crate) struct Search<'a> {
-    pub plan: Plan,
+pub(crate) struct SeedSearch<'a> {
+    pub plan: TestPlan,
     pub chaos: Chaos,
     pub seeds: Seeds,
     /// The real time after which no further seed begins.
@@ -55,7 +55,7 @@ pub(crate) struct Search<'a> {
     pub interrupted: &'a AtomicBool,
 }
 
-impl Search<'_> {
+impl SeedSearch<'_> {
     pub fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }

@@ -1,11 +1,11 @@
 //! Shrinks the failure of one seed, replaces its scenario file, and saves the run with the remaining faults.
 
 use super::found::{self, Found};
-use super::options::Search;
+use super::options::SeedSearch;
 use super::results::{SeedResult, Shrinking, ShrunkRun};
 use super::shrink::{Shrinker, repeated};
 use crate::harness::checks::Judged;
-use crate::harness::explain::{Explanation, Report};
+use crate::harness::explain::{Explanation, FailureReport};
 use crate::harness::faults::{Feed, Schedule};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
@@ -20,7 +20,7 @@ const CHECKS: usize = 4;
 const FOLDER: &str = "shrunk";
 
 struct Reduction<'a> {
-    search: &'a Search<'a>,
+    search: &'a SeedSearch<'a>,
     result: &'a SeedResult,
     groundwork: &'a Groundwork,
     /// The runs that have had the failure, each with its faults.
@@ -31,7 +31,7 @@ struct Reduction<'a> {
 /// # Errors
 /// If a cluster or the command does not start, or a file cannot be written.
 pub(super) fn shrink(
-    search: &Search<'_>,
+    search: &SeedSearch<'_>,
     result: &SeedResult,
     groundwork: &Groundwork,
 ) -> Result<Shrinking, Problem> {
@@ -64,7 +64,7 @@ pub(super) fn shrink(
     let name = path.file_stem().expect("a scenario has a name").to_string_lossy();
     let found = Found::save(run, None, &search.found.join(FOLDER), &name)?;
     let report =
-        Report::of(&run.history, &Judged::of(&run.history), result.fails_without_faults == Some(true));
+        FailureReport::of(&run.history, &Judged::of(&run.history), result.fails_without_faults == Some(true));
     Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found })))
 }
 

@@ -1,7 +1,7 @@
 //! Runs a seed again in virtual time, and names the first difference between its runs.
 
 use crate::harness::checks::excerpts;
-use crate::harness::checks::{Judged, Outcome};
+use crate::harness::checks::{Judged, SeedOutcome};
 use crate::harness::cluster::{Input, ServiceEvent, SystemEvent};
 use crate::harness::processes::LogFile;
 use crate::harness::run::Run;
@@ -37,7 +37,7 @@ pub(crate) enum Repeat {
         difference: Difference,
         caveats: Vec<Caveat>,
         /// The outcome of the second and the third run, if they are the same and lack the failure of the first.
-        later: Option<Outcome>,
+        later: Option<SeedOutcome>,
     },
 }
 

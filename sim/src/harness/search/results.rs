@@ -4,11 +4,11 @@ use super::found::Found;
 use super::repeat::Repeat;
 use super::shrink::Shrunk;
 use crate::harness::checks::remarks::Remark;
-use crate::harness::checks::{Judged, Outcome};
-use crate::harness::explain::Report;
+use crate::harness::checks::{Judged, SeedOutcome};
+use crate::harness::explain::FailureReport;
 use crate::harness::faults::Feed;
 use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{Fault, History};
+use crate::harness::history::{Fault, RunHistory};
 use std::time::Duration;
 
 /// The results of a search so far.
@@ -29,8 +29,8 @@ impl Results {
 
 pub(crate) struct SeedResult {
     pub seed: u64,
-    pub outcome: Outcome,
-    pub report: Report,
+    pub outcome: SeedOutcome,
+    pub report: FailureReport,
     /// What the run has not tested, although it may seem to have.
     pub untested: Vec<Remark>,
     /// The real time of the first run.
@@ -74,7 +74,7 @@ pub(crate) enum Shrinking {
 
 /// A failing run with the faults that remain after shrinking.
 pub(crate) struct ShrunkRun {
-    pub report: Report,
+    pub report: FailureReport,
     pub found: Found,
 }
 
@@ -87,7 +87,7 @@ pub(crate) enum Progress<'a> {
     /// A seed has run. Its history is dropped afterwards.
     Seed {
         result: &'a SeedResult,
-        history: &'a History,
+        history: &'a RunHistory,
         judged: &'a Judged,
     },
     /// No further seed runs, but failures are still to be shrunk.

@@ -1,15 +1,15 @@
 //! Runs the seeds of a search side by side, and then shrinks the first failure of each kind.
 
 use super::found::{self, Found};
-use super::options::{Search, Status};
+use super::options::{SeedSearch, Status};
 use super::results::{Progress, Results, SeedResult, Shrinking};
 use super::without_faults::WithoutFaults;
 use super::{reduction, repeat};
 use crate::harness::checks::failure::Kind;
-use crate::harness::checks::{Failure, Judged, Outcome};
-use crate::harness::explain::Report;
+use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
+use crate::harness::explain::FailureReport;
 use crate::harness::faults::{Feed, Schedule};
-use crate::harness::history::History;
+use crate::harness::history::RunHistory;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::run::{Calls, Control, Run, run};
 use crate::harness::server::Reached;
@@ -37,7 +37,7 @@ struct Finished {
 /// Receives the progress of a search. An error ends the search.
 type Listener<'a> = &'a mut dyn FnMut(Progress<'_>) -> Result<(), Problem>;
 
-impl Search<'_> {
+impl SeedSearch<'_> {
     /// # Errors
     /// If a cluster or the command does not start, or a file cannot be written.
     pub fn run(&self, listener: Listener<'_>) -> Result<Results, Problem> {
@@ -188,7 +188,7 @@ impl Search<'_> {
             }
         }
         let fails_without_faults = self.fails_without_faults(&run.history, &judged, calm, is_cancelled)?;
-        let report = Report::of(&run.history, &judged, fails_without_faults == Some(true));
+        let report = FailureReport::of(&run.history, &judged, fails_without_faults == Some(true));
         let remarks = judged.verdict.service.iter().flat_map(|service| &service.remarks);
         let untested = remarks.filter(|remark| remark.is_about_untested()).cloned().collect();
         let result = SeedResult {
@@ -211,7 +211,7 @@ impl Search<'_> {
     /// If records break a guarantee that compares them with the input, returns whether they do so without faults too.
     fn fails_without_faults(
         &self,
-        history: &History,
+        history: &RunHistory,
         judged: &Judged,
         calm: &WithoutFaults,
         is_cancelled: &dyn Fn() -> bool,
@@ -233,7 +233,7 @@ impl Search<'_> {
         // A scenario has the faults of only one cluster, and none of them matters if the service has never connected.
         let needs_scenario = self.own_scenario.is_none()
             && !run.history.was_reset()
-            && result.outcome != Outcome::Failed(Failure::Service(Kind::NeverConnected));
+            && result.outcome != SeedOutcome::Failed(SeedFailure::Service(Kind::NeverConnected));
         let mut scenario = None;
         if needs_scenario {
             scenario = Some(self.scenario_text(result.seed, &result.faults, result.feed)?);
@@ -243,7 +243,7 @@ impl Search<'_> {
 }
 
 /// Returns how long a run with random faults was fed.
-fn feed_of(history: &History) -> Feed {
+fn feed_of(history: &RunHistory) -> Feed {
     history.clusters[0]
         .service
         .as_ref()

@@ -8,7 +8,7 @@ use crate::harness::checks::service::why_incomplete;
 use crate::harness::faults::{Feed, Schedule, Timing};
 use crate::harness::history::baseline::Baseline;
 use crate::harness::history::{Ending, ServiceHistory};
-use crate::harness::plan::Plan;
+use crate::harness::plan::TestPlan;
 use crate::harness::run::{Calls, Control, Groundwork, prepare, run};
 use simulator::scenarios::problem::Problem;
 use simulator::search::jobs::{self, Jobs};
@@ -32,7 +32,7 @@ pub(super) struct WithoutFaults {
 
 /// Returns `None` if the run was cancelled.
 fn run_once(
-    plan: &Plan,
+    plan: &TestPlan,
     index: usize,
     feed: Feed,
     groundwork: &Groundwork,
@@ -69,7 +69,7 @@ impl WithoutFaults {
     /// # Errors
     /// If a cluster or the command does not start.
     pub fn new(
-        plan: &Plan,
+        plan: &TestPlan,
         pool: &Jobs<'_>,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Option<WithoutFaults>, Problem> {
@@ -111,7 +111,7 @@ impl WithoutFaults {
         &self,
         failure: &ServiceFailure,
         feed: Feed,
-        plan: &Plan,
+        plan: &TestPlan,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<bool, Problem> {
         let mut failures = self.failures.lock().expect("no run panics");

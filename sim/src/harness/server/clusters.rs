@@ -1,6 +1,6 @@
 //! Serves one cluster, and another after each `POST /reset`.
 
-use super::main_loop::{End, Server, Shared};
+use super::main_loop::{End, MainLoop, Shared};
 use super::options::{Event, Options, Stopped};
 use crate::gateway::Gateway;
 use crate::harness::faults::Injector;
@@ -45,7 +45,7 @@ pub(crate) fn serve<'a>(
         // `trial serve` repeats its faults after a reset, and `trial test` continues with others.
         let series = if shared.service.is_some() { setup.resets } else { 0 };
         let injector = options.faults.as_ref().map(|generator| Injector::new(generator, series));
-        let (end, faults, coverage) = Server::new(&mut shared, &mut cluster, injector).run();
+        let (end, faults, coverage) = MainLoop::new(&mut shared, &mut cluster, injector).run();
         // The calls that this cluster has not completed get their error now.
         shared.gateway.proceed();
         let snapshot = cluster.finish();

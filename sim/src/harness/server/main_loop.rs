@@ -62,7 +62,7 @@ pub(super) enum End {
     Failed(Problem),
 }
 
-pub(super) struct Server<'run, 'a> {
+pub(super) struct MainLoop<'run, 'a> {
     shared: &'run mut Shared<'a>,
     cluster: &'run mut dyn Cluster,
     supervision: Supervision,
@@ -108,14 +108,14 @@ fn baseline_inputs(baselines: &Baselines) -> VecDeque<Input> {
     inputs
 }
 
-impl<'run, 'a> Server<'run, 'a> {
+impl<'run, 'a> MainLoop<'run, 'a> {
     pub fn new(
         shared: &'run mut Shared<'a>,
         cluster: &'run mut dyn Cluster,
         injector: Option<Injector<'a>>,
-    ) -> Server<'run, 'a> {
+    ) -> MainLoop<'run, 'a> {
         let system = shared.options.program.zip(shared.service.clone().filter(ServicePlan::is_system));
-        Server {
+        MainLoop {
             system: system.map(|(program, plan)| Driver::new(program, plan, shared.options.scope)),
             supervision: Supervision::start(shared.service.as_ref(), cluster),
             clients: Clients::new(&shared.gateway.security.users),

@@ -7,7 +7,7 @@ use super::session::Session;
 use super::snapshot::Snapshot;
 use super::{audit, inspect, state, story};
 use crate::gateway::control::{Answer, Caller, Query};
-use crate::harness::checks::Verdict;
+use crate::harness::checks::SessionVerdict;
 use crate::harness::cluster::{
     Activity, Advanced, Cluster, Decision, Health, Input, Output, Replication, Stepped,
 };
@@ -101,7 +101,7 @@ impl Cluster for Simulated<'_> {
         let session = &self.session;
         let answer = match query {
             Query::State => Answer::json(&state::of(session.world())),
-            Query::Verdict => Answer::json(&Verdict::of(&session.snapshot().history())),
+            Query::Verdict => Answer::json(&SessionVerdict::of(&session.snapshot().history())),
             Query::Story => Answer::of("text/plain; charset=utf-8", story::story(&session.snapshot(), false)),
             Query::View => return self.beginning.send_page(caller, clock),
         };

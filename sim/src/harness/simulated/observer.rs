@@ -10,7 +10,7 @@ use crate::harness::plan::ServicePlan;
 use kafka::ids::Topic;
 use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time};
-use simulator::observers::checkers::external::Report;
+use simulator::observers::checkers::external::ApplicationReport;
 use simulator::simulation::World;
 use simulator::simulation::instances::InstanceId;
 use simulator::simulation::system::Hit;
@@ -86,7 +86,7 @@ impl ServiceObserver {
 
     /// Notes a report that the checkers have accepted.
     pub fn on_report(&mut self, json: &str) {
-        let report = Report::parse(json).expect("the checkers have read the report");
+        let report = ApplicationReport::parse(json).expect("the checkers have read the report");
         for id in report.processed.into_iter().flatten() {
             if self.reported.insert(id.clone()) {
                 self.observed().reported.push(id);

@@ -9,7 +9,7 @@ use crate::harness::cluster::Input;
 use crate::harness::history::Recording;
 use crate::harness::history::traffic::{FaultSpan, Followed, Traffic};
 use kafka::time::Time;
-use simulator::observers::checkers::external::Report;
+use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::run::RunResult;
 use simulator::search::why::causes::causes;
 use simulator::search::why::failure::Failure;
@@ -27,9 +27,9 @@ impl Recording for Journal {
         faults.into_spans()
     }
 
-    fn reports(&self) -> Vec<(Time, Report)> {
+    fn reports(&self) -> Vec<(Time, ApplicationReport)> {
         let reports = self.inputs.iter().filter_map(|(at, input)| match input {
-            Input::Report { json } => Some((*at, Report::parse(json).ok()?)),
+            Input::Report { json } => Some((*at, ApplicationReport::parse(json).ok()?)),
             _ => None,
         });
         reports.collect()
@@ -75,7 +75,7 @@ impl Recording for InFile {
         self.faults.get_or_init(|| self.journal().map_or(Vec::new(), |journal| journal.faults())).clone()
     }
 
-    fn reports(&self) -> Vec<(Time, Report)> {
+    fn reports(&self) -> Vec<(Time, ApplicationReport)> {
         self.journal().map_or(Vec::new(), |journal| journal.reports())
     }
 

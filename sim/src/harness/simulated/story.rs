@@ -3,12 +3,13 @@
 use super::failure::SessionFailure;
 use super::journal::Journal;
 use super::snapshot::Snapshot;
-use crate::harness::checks::Verdict;
+use crate::analysis::view;
+use crate::analysis::view::model::ViewModel;
+use crate::harness::checks::SessionVerdict;
 use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::explain::{Diagram, Explanation, PrintedLine};
 use crate::harness::history::ClusterHistory;
 use crate::harness::processes::PRINTS;
-use crate::tools::view::{self, ViewModel};
 use serde_json::{Value, json};
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::harmless_page;
@@ -20,14 +21,14 @@ use simulator::simulation::World;
 pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {
     let story = report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
     let verdict: String =
-        Verdict::of(&snapshot.history()).summary.into_iter().map(|line| line + "\n").collect();
+        SessionVerdict::of(&snapshot.history()).summary.into_iter().map(|line| line + "\n").collect();
     format!("{story}\n{}", harmless_page(&verdict, false))
 }
 
 /// Returns what `trial view` shows of a session that was replayed with [`World::keep_moments`].
 pub(crate) fn view_model(snapshot: &Snapshot) -> ViewModel<'_> {
     let mut model = ViewModel::from_run(&snapshot.ready, &snapshot.result);
-    let verdict = Verdict::of(&snapshot.history());
+    let verdict = SessionVerdict::of(&snapshot.history());
     if let Some(end) = &mut model.end {
         end.verdict = verdict.summary.join("\n");
         end.in_full = verdict.summary.join("; ");
@@ -40,7 +41,7 @@ pub(crate) fn view_model(snapshot: &Snapshot) -> ViewModel<'_> {
 fn explained(journal: &Journal, snapshot: &Snapshot) -> Option<(String, Option<Box<str>>, Explanation)> {
     let history = ClusterHistory { recording: Some(Box::new(journal.clone())), ..snapshot.history() };
     if let Some(failure) =
-        Verdict::of(&history).service.and_then(|service| service.failures.into_iter().next())
+        SessionVerdict::of(&history).service.and_then(|service| service.failures.into_iter().next())
     {
         let explanation = Explanation::of_service(&failure, &history)?;
         return Some((failure.message, failure.finding.map(|finding| finding.id), explanation));

@@ -19,10 +19,10 @@ pub(super) struct Servers<'a> {
     entries: &'a [(PartName, Companion)],
     next: usize,
     set_up: Option<Job>,
-    started: Vec<Server<'a>>,
+    started: Vec<SystemServer<'a>>,
 }
 
-struct Server<'a> {
+struct SystemServer<'a> {
     name: PartName,
     position: u32,
     daemon: &'a Daemon,
@@ -35,7 +35,7 @@ enum State {
     Up(Job),
 }
 
-impl Server<'_> {
+impl SystemServer<'_> {
     fn proceed(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
         if let State::Down { until } = self.state
             && turn.has_reached(until)
@@ -100,7 +100,12 @@ impl<'a> Servers<'a> {
             match entry {
                 Companion::Server(daemon) => {
                     let state = State::Down { until: turn.now };
-                    self.started.push(Server { name: *name, position: self.next as u32, daemon, state });
+                    self.started.push(SystemServer {
+                        name: *name,
+                        position: self.next as u32,
+                        daemon,
+                        state,
+                    });
                 }
                 Companion::SetUp { is_once: true, .. } if turn.jobs.program.is_prepared => {}
                 Companion::SetUp { script, .. } => {

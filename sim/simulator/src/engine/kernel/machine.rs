@@ -7,7 +7,7 @@ use crate::engine::disk::SimDisk;
 use crate::engine::kernel::clock::WallClock;
 use crate::engine::kernel::entropy::Entropy;
 use crate::engine::kernel::work::Item;
-use crate::engine::load::Server;
+use crate::engine::load::BrokerMachine;
 use kafka::ids::NodeId;
 use kafka::node::{self, Purpose};
 use kafka::time::{Micros, Time};
@@ -50,7 +50,7 @@ pub struct Machine {
     /// last message, command or timer.
     pub(crate) process_role: ProcessRole,
     /// The model of the broker's threads and hardware, if the scenario has set hardware limits for this machine.
-    pub(crate) server: Option<Box<Server>>,
+    pub(crate) server: Option<Box<BrokerMachine>>,
 }
 
 /// A busy loop of a simulated process: the process wakes up repeatedly without changing anything. The simulator skips

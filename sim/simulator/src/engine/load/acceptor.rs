@@ -12,7 +12,7 @@
 
 use super::call::{Client, Peer};
 use super::pool::CONTROL_PLANE;
-use super::{Action, Server, Timer};
+use super::{Action, BrokerMachine, Timer};
 use kafka::broker::ConnectionRate;
 use kafka::ids::ConnectionId;
 use kafka::node::Channel;
@@ -67,7 +67,7 @@ impl Acceptor {
     }
 }
 
-impl Server {
+impl BrokerMachine {
     /// Returns whether the listen backlog has room for a connection attempt.
     pub fn admits(&mut self, channel: Channel, now: Time) -> bool {
         // Linux holds one connection more than the configured backlog.

@@ -12,7 +12,7 @@
 //! all batches (KIP-283); a follower's decryption of what it fetches; the TLS handshake, whose cost a scenario can add
 //! to `connection`.
 
-use super::Server;
+use super::BrokerMachine;
 use super::call::Call;
 use super::resource::to_micros;
 use super::spec::{MachineSpec, for_kilobytes};
@@ -62,7 +62,7 @@ pub(super) fn copying_time(spec: &MachineSpec, call: &Call) -> u64 {
     hops_of_response(spec, call).map(|(_, kilobyte)| for_kilobytes(kilobyte, call.response_size.bytes)).sum()
 }
 
-impl Server {
+impl BrokerMachine {
     /// Reports one step of the way of some bytes, if such details are reported. The step takes `nanos` nanoseconds.
     pub(super) fn report_hop(&mut self, (from, to, how): Hop, bytes: u64, nanos: u64) {
         if self.reports.details.bytes && bytes > 0 {

@@ -1,6 +1,6 @@
 //! Reports the open files and the memory that a broker needs for its replicas. They do not limit the simulated broker.
 
-use super::Server;
+use super::BrokerMachine;
 use kafka::broker::Broker;
 use kafka::note::BrokerNote;
 
@@ -10,7 +10,7 @@ const HEAP_PER_REPLICA: u64 = 16_800;
 /// The offset index and the time index of an active segment are mapped into memory.
 const MAPS_PER_REPLICA: usize = 2;
 
-impl Server {
+impl BrokerMachine {
     /// Reports what the broker's replicas need, if such details are reported and their number has grown. Kafka
     /// frees the files of a deleted replica only after `log.segment.delete.delay.ms`, so a decrease is not reported.
     pub(super) fn report_footprint(&mut self, broker: &Broker) {

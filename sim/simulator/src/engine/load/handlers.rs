@@ -15,7 +15,7 @@
 use super::pool::CONTROL_PLANE;
 use super::storage::DiskWork;
 use super::usage::{Activity, Measurement};
-use super::{Action, Outgoing, Server, Thread, Waiter};
+use super::{Action, BrokerMachine, Outgoing, Thread, Waiter};
 use crate::engine::kernel::work::Work;
 use kafka::broker::Broker;
 use kafka::ids::{ConnectionId, TopicPartition};
@@ -59,7 +59,7 @@ pub(super) struct RequestQueue {
     blocked: VecDeque<(ConnectionId, usize)>,
 }
 
-impl Server {
+impl BrokerMachine {
     /// Returns the request queue that a network thread or a handler thread uses, and the queue's capacity.
     fn queue_of(&mut self, thread: usize) -> (&mut RequestQueue, usize) {
         match thread {

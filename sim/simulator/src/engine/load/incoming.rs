@@ -6,7 +6,7 @@
 
 use super::call::response_size;
 use super::resource::transfer_nanos;
-use super::{Action, Server, Thread, Waiter};
+use super::{Action, BrokerMachine, Thread, Waiter};
 use crate::base::facts::EventId;
 use crate::engine::kernel::work::{Item, Work};
 use crate::engine::net::Packet;
@@ -62,7 +62,7 @@ impl Incoming {
     }
 }
 
-impl Server {
+impl BrokerMachine {
     /// Starts to receive a packet. Returns the packet if it has been received at once.
     pub fn receive(&mut self, inbound: Inbound, now: Time) -> Option<Inbound> {
         if let Some(peer) = self.peers.get_mut(&inbound.connection) {

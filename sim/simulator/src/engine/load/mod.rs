@@ -7,13 +7,13 @@
 //! ```
 //!
 //! The simulated broker handles one input (a request, a response or a timer) at a time, atomically. The code calls this
-//! a step. A [`Server`] models the threads between the network and the broker. Its queues and timers decide when the
+//! a step. A [`BrokerMachine`] models the threads between the network and the broker. Its queues and timers decide when the
 //! broker handles each input and when each response is sent. The threads share the cores, the disk and the network
 //! interface ([`resource`]).
 //!
-//! The simulator's event loop calls a [`Server`] in three ways. It passes arriving inputs to [`Server::offer`]. It
-//! calls [`Server::after_step`] after the broker has handled an input. At the time [`Server::due`], it performs the
-//! result of [`Server::next_action`].
+//! The simulator's event loop calls a [`BrokerMachine`] in three ways. It passes arriving inputs to [`BrokerMachine::offer`]. It
+//! calls [`BrokerMachine::after_step`] after the broker has handled an input. At the time [`BrokerMachine::due`], it performs the
+//! result of [`BrokerMachine::next_action`].
 //!
 //! Left out: races between threads, garbage collection, several listeners, a separate disk for each log directory,
 //! limits on background threads and on the threads of a KRaft controller, and the bandwidth of outgoing requests. A
@@ -132,9 +132,9 @@ enum Thread {
 
 /// The threads, queues and resources of one broker and its machine.
 #[derive(Clone, Debug)]
-pub(crate) struct Server {
+pub(crate) struct BrokerMachine {
     spec: MachineSpec,
-    config: ThreadConfig,
+    pub config: ThreadConfig,
     is_kraft: bool,
     /// The slowdown factor of a CPU fault, or 1.
     cpu_slowdown: u64,
@@ -176,16 +176,16 @@ pub(crate) struct Server {
     is_exiting: bool,
 }
 
-impl Server {
+impl BrokerMachine {
     /// Creates the model of a broker's threads and hardware. The newest segments of `disk` start in the page cache.
-    pub fn new(spec: MachineSpec, broker: &Broker, disk: &SimDisk, now: Time) -> Server {
+    pub fn new(spec: MachineSpec, broker: &Broker, disk: &SimDisk, now: Time) -> BrokerMachine {
         let mut cache = PageCache::new(spec.page_cache);
         for (segment, length) in disk.segments() {
             cache.load(segment, &(0..length), length);
         }
         let (is_kraft, acceptor) = (broker.metadata_log().is_some(), Acceptor::new(broker.connection_rate()));
-        let server = Server::with_cache(spec, broker.threads(), is_kraft, acceptor, cache, now);
-        Server { is_serving: broker.is_serving(), recovered_bytes: broker.recovered_bytes(), ..server }
+        let server = BrokerMachine::with_cache(spec, broker.threads(), is_kraft, acceptor, cache, now);
+        BrokerMachine { is_serving: broker.is_serving(), recovered_bytes: broker.recovered_bytes(), ..server }
     }
 
     fn with_cache(
@@ -195,8 +195,8 @@ impl Server {
         acceptor: Acceptor,
         cache: PageCache,
         now: Time,
-    ) -> Server {
-        Server {
+    ) -> BrokerMachine {
+        BrokerMachine {
             config: config.clone(),
             is_kraft,
             cpu_slowdown: 1,
@@ -276,7 +276,8 @@ impl Server {
         let mut cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
         cache.forget_dirty(|since| since + EXPIRES_AFTER <= now);
         let acceptor = self.acceptor.restarted();
-        let new = Server::with_cache(self.spec.clone(), &self.config, self.is_kraft, acceptor, cache, now);
+        let new =
+            BrokerMachine::with_cache(self.spec.clone(), &self.config, self.is_kraft, acceptor, cache, now);
         let old = std::mem::replace(self, new);
         self.report_details(old.reports.details);
         let received = old.actions.iter().filter_map(|action| match action {

@@ -14,7 +14,7 @@ use super::call::Call;
 use super::copies::{copying_time, decryption_time};
 use super::resource::transfer_nanos;
 use super::usage::{Activity, Measurement};
-use super::{Action, Server, Timer, Waiter};
+use super::{Action, BrokerMachine, Timer, Waiter};
 use crate::engine::kernel::work::{Item, Work};
 use kafka::ids::ConnectionId;
 use kafka::note::RequestStage as Stage;
@@ -44,7 +44,7 @@ impl Processor {
     }
 }
 
-impl Server {
+impl BrokerMachine {
     pub(super) fn set_up(&mut self, id: ConnectionId, processor: usize) {
         self.processors[processor].new_connections += 1;
         self.add_task(processor, Task::SetUp, id);

@@ -3,7 +3,7 @@
 //! An overloaded broker is slow for thousands of requests. A condition is therefore printed when it begins, and again
 //! only when it has become four times as bad, or when it returns after a pause. Printing never affects a run.
 
-use super::Server;
+use super::BrokerMachine;
 use super::usage::{ByActivity, RequestTimes, ResourceUsage, Usage};
 use kafka::ids::ConnectionId;
 use kafka::messages::ApiKey;
@@ -63,7 +63,7 @@ impl Details {
     }
 }
 
-impl Server {
+impl BrokerMachine {
     /// Selects the routine events that are reported from now on.
     pub fn report_details(&mut self, details: Details) {
         self.reports.details = details;

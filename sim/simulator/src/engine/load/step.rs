@@ -19,7 +19,7 @@
 use super::call::{Outgoing, has_old_format, response_size};
 use super::resource::to_micros;
 use super::storage::DiskWork;
-use super::{Server, Thread, Timer, Waiter};
+use super::{BrokerMachine, Thread, Timer, Waiter};
 use crate::base::facts::EventId;
 use crate::engine::disk::accesses::Access;
 use kafka::broker::Broker;
@@ -34,7 +34,7 @@ pub(crate) struct Step<'a> {
     pub event: EventId,
     /// The broker after it has handled the input.
     pub broker: &'a mut Broker,
-    /// The actions that the broker asks for, such as sending a response. [`Server::after_step`] removes those that must
+    /// The actions that the broker asks for, such as sending a response. [`BrokerMachine::after_step`] removes those that must
     /// happen later.
     pub effects: &'a mut Vec<Effect>,
     pub accesses: Vec<Access>,
@@ -56,7 +56,7 @@ pub(crate) struct Delays {
 /// The time between two inputs that different threads handle. The simulated broker handles only one input at a time.
 const BETWEEN_STEPS: Micros = Micros(1);
 
-impl Server {
+impl BrokerMachine {
     /// Accounts for the CPU time and the disk time of the input that the broker has just handled.
     #[inline(never)]
     pub fn after_step(&mut self, step: Step<'_>, now: Time) -> Delays {

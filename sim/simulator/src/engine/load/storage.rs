@@ -10,7 +10,7 @@ use super::copies::{APPEND, READ, SUBMIT, WRITE};
 use super::page_cache::PageCache;
 use super::resource::transfer_nanos;
 use super::usage::Measurement;
-use super::{Action, Server, Thread, Timer, Waiter};
+use super::{Action, BrokerMachine, Thread, Timer, Waiter};
 use crate::base::spec::EXPIRES_AFTER;
 use crate::engine::disk::accesses::Access;
 use kafka::note::BrokerNote;
@@ -78,7 +78,7 @@ impl Storage {
     }
 }
 
-impl Server {
+impl BrokerMachine {
     /// Applies the disk operations for one input of the broker to the page cache, and returns the time that they need.
     ///
     /// `is_loading` is true while the broker starts or shuts down. The simulated broker then scans segments that Kafka

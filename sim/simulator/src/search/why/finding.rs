@@ -10,7 +10,7 @@ use super::confirm::Support;
 use super::failing_run::{FailingRun, lines};
 use super::failure::{Failure, names_of};
 use super::fixing_changes::{FixingChanges, Reason};
-use super::rerun::{Outcome, Reruns};
+use super::rerun::{RerunOutcome, Reruns};
 use super::scenario_causes::adjustment::{Adjustment, adjusted};
 use super::scenario_causes::fallback::Fallback;
 use super::scenario_causes::{Remedy, ScenarioCause, by_design};
@@ -222,12 +222,12 @@ fn change_of_kafka(finding: &mut Finding, fallback: &Fallback<'_>) -> Option<Fix
     let outcome_in = |release: Release| reruns.outcome(&run.case.in_release(release), failure);
     let mut defaults = finding.scenario_causes.iter().filter_map(|cause| cause.changed_default);
     if let Some(default) = defaults.find(|default| default.since > run.case.release)
-        && matches!(outcome_in(default.since), Some(Outcome::Prevented { .. }))
+        && matches!(outcome_in(default.since), Some(RerunOutcome::Prevented { .. }))
     {
         return Some(FixingChanges { release: Some(default.since), ..FixingChanges::default() });
     }
     let newest = later_releases(run.case).last().expect("the release of the case can run it");
-    if newest == run.case.release || outcome_in(newest) == Some(Outcome::Fails) {
+    if newest == run.case.release || outcome_in(newest) == Some(RerunOutcome::Fails) {
         finding.persists_in = Some(newest);
         if !search.has_likely_fix() {
             return None;

@@ -8,7 +8,7 @@ use crate::simulation::World;
 
 /// The result of a rerun, with regard to one failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Outcome {
+pub enum RerunOutcome {
     /// The failure occurs again.
     Fails,
     /// The failure does not occur. The rerun passes only if `remaining`, the list of its other failures, is empty.
@@ -20,21 +20,21 @@ pub enum Outcome {
     Impossible,
 }
 
-impl Outcome {
+impl RerunOutcome {
     /// Returns whether the failure occurs again, or `None` if the rerun is impossible.
     pub fn breaks(&self) -> Option<bool> {
         match self {
-            Outcome::Fails => Some(true),
-            Outcome::Prevented { .. } => Some(false),
-            Outcome::Impossible => None,
+            RerunOutcome::Fails => Some(true),
+            RerunOutcome::Prevented { .. } => Some(false),
+            RerunOutcome::Impossible => None,
         }
     }
 
     /// Returns the other failures of a rerun that does not have the failure.
     pub fn into_remaining(self) -> Option<Vec<Failure>> {
         match self {
-            Outcome::Prevented { remaining } => Some(remaining),
-            Outcome::Fails | Outcome::Impossible => None,
+            RerunOutcome::Prevented { remaining } => Some(remaining),
+            RerunOutcome::Fails | RerunOutcome::Impossible => None,
         }
     }
 }
@@ -60,7 +60,7 @@ impl<'a> Reruns<'a> {
     }
 
     /// Runs a test case until it has `failure`, or else to its end. Returns `None` if the time is used up first.
-    pub fn outcome(self, case: &Case, failure: &Failure) -> Option<Outcome> {
+    pub fn outcome(self, case: &Case, failure: &Failure) -> Option<RerunOutcome> {
         if self.limit.is_reached() {
             return None;
         }
@@ -71,11 +71,11 @@ impl<'a> Reruns<'a> {
             return None;
         }
         Some(match gone {
-            Some(_) if watch.has_seen => Outcome::Fails,
-            Some(gone) if gone.result.unmet.is_some() => Outcome::Impossible,
-            Some(gone) if failure.is_in(&gone.result) => Outcome::Fails,
-            Some(gone) => Outcome::Prevented { remaining: Failure::all(&gone.result) },
-            None => Outcome::Impossible,
+            Some(_) if watch.has_seen => RerunOutcome::Fails,
+            Some(gone) if gone.result.unmet.is_some() => RerunOutcome::Impossible,
+            Some(gone) if failure.is_in(&gone.result) => RerunOutcome::Fails,
+            Some(gone) => RerunOutcome::Prevented { remaining: Failure::all(&gone.result) },
+            None => RerunOutcome::Impossible,
         })
     }
 

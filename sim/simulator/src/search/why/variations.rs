@@ -9,7 +9,7 @@ use super::case::Case;
 use super::change::{Change, later};
 use super::executor::Executor;
 use super::failure::Failure;
-use super::rerun::{Outcome, Reruns};
+use super::rerun::{RerunOutcome, Reruns};
 use crate::scenarios::edit::without;
 use crate::scenarios::step::{Kind, Step};
 use kafka::collections::Collect;
@@ -72,7 +72,7 @@ pub struct WithoutField {
     /// The field: `machines` or `application`.
     pub field: &'static str,
     /// The result of the rerun.
-    pub outcome: Outcome,
+    pub outcome: RerunOutcome,
 }
 
 /// Reruns the test case once without each of the fields `machines` and `application` that its cluster has.
@@ -128,8 +128,8 @@ pub fn sufficient(case: &Case, failure: &Failure, reruns: Reruns<'_>, spared: &[
         if super::slice::is_fault(&needless.step) {
             let candidate = without_step(&reduced, needless.index);
             match reruns.outcome(&candidate, failure) {
-                Some(Outcome::Fails) => reduced = candidate,
-                Some(Outcome::Prevented { .. } | Outcome::Impossible) => continue,
+                Some(RerunOutcome::Fails) => reduced = candidate,
+                Some(RerunOutcome::Prevented { .. } | RerunOutcome::Impossible) => continue,
                 None => {}
             }
         }

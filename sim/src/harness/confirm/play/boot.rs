@@ -2,7 +2,7 @@
 
 use super::player::{Player, Stop, not_reached};
 use crate::harness::confirm::layout::{NodeId, NodeKind};
-use crate::harness::confirm::real::cluster::Cluster;
+use crate::harness::confirm::real::cluster::RealCluster;
 use crate::harness::confirm::real::network::{Fate, Rule};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
@@ -95,7 +95,7 @@ impl Player<'_> {
         &mut self,
         nodes: &[NodeId],
         what: &str,
-        goal: &dyn Fn(&Cluster<'_>) -> bool,
+        goal: &dyn Fn(&RealCluster<'_>) -> bool,
     ) -> Result<(), Stop> {
         for node in nodes {
             if !self.cluster.is_running(*node) {
@@ -103,7 +103,8 @@ impl Player<'_> {
             }
         }
         let started = Vec::from_iter(self.cluster.layout.all().filter(|node| self.cluster.is_running(*node)));
-        let ended = |cluster: &Cluster<'_>| started.iter().copied().find(|node| !cluster.is_running(*node));
+        let ended =
+            |cluster: &RealCluster<'_>| started.iter().copied().find(|node| !cluster.is_running(*node));
         let deadline = self.cluster.now() + PATIENCE;
         if !self.wait(deadline, &mut |player| ended(&player.cluster).is_some() || goal(&player.cluster))? {
             return Err(not_reached(format!("timed out waiting until {what}")));
@@ -113,7 +114,7 @@ impl Player<'_> {
     }
 }
 
-fn is_complete(cluster: &Cluster<'_>, partition: TopicPartition) -> bool {
+fn is_complete(cluster: &RealCluster<'_>, partition: TopicPartition) -> bool {
     let Some(state) = cluster.metadata.state(partition) else { return false };
     let mut hosts = state.replicas.iter().filter_map(|broker| cluster.layout.with_id(*broker));
     state.replicas.first() == Some(&state.leader)

@@ -3,7 +3,7 @@
 use super::traffic::{Source, Style};
 use crate::harness::confirm::layout::{NodeId, only_prints};
 use crate::harness::confirm::real::clients::Returned;
-use crate::harness::confirm::real::cluster::Cluster;
+use crate::harness::confirm::real::cluster::RealCluster;
 use crate::harness::confirm::real::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
 use kafka::era::Era;
@@ -94,7 +94,7 @@ pub(super) struct Application {
 }
 
 pub(crate) struct Player<'a> {
-    pub cluster: Cluster<'a>,
+    pub cluster: RealCluster<'a>,
     pub(super) ready: &'a ValidScenario,
     pub(super) era: &'a Era,
     pub(super) simulation: &'a Simulation,
@@ -117,7 +117,7 @@ pub(crate) struct Player<'a> {
 
 impl<'a> Player<'a> {
     pub fn new(
-        cluster: Cluster<'a>,
+        cluster: RealCluster<'a>,
         ready: &'a ValidScenario,
         era: &'a Era,
         simulation: &'a Simulation,

@@ -2,7 +2,7 @@
 
 use crate::harness::confirm::layout::NodeId;
 use crate::harness::confirm::real::clients::{SendResult, Sent};
-use crate::harness::confirm::real::cluster::Cluster;
+use crate::harness::confirm::real::cluster::RealCluster;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kafka::ids::TopicPartition;
@@ -38,7 +38,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub fn take_turn(&mut self, cluster: &mut Cluster<'_>) {
+    pub fn take_turn(&mut self, cluster: &mut RealCluster<'_>) {
         let destination = self.destinations[0];
         self.destinations.rotate_left(1);
         self.turns_left -= 1;

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A line of a driver.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
-pub(super) enum Report {
+pub(super) enum DriverEvent {
     Acked {
         id: usize,
         partition: i32,
@@ -134,15 +134,15 @@ impl Clients {
 
     /// # Errors
     /// The exception with which the driver has ended.
-    pub(super) fn on_report(&mut self, node: NodeId, report: Report, now: Time) -> Result<(), String> {
+    pub(super) fn on_report(&mut self, node: NodeId, report: DriverEvent, now: Time) -> Result<(), String> {
         match report {
-            Report::Acked { id, partition, offset } => {
+            DriverEvent::Acked { id, partition, offset } => {
                 self.sent[id].partition.partition = partition;
                 self.complete(id, SendResult::Acked(Some(offset).filter(|offset| *offset >= 0)), now);
             }
-            Report::Failed { id, error } => self.complete(id, SendResult::Failed(error), now),
-            Report::Returned(returned) => _ = self.returned.insert(returned.id, returned),
-            Report::Read { partition, offset, name } => {
+            DriverEvent::Failed { id, error } => self.complete(id, SendResult::Failed(error), now),
+            DriverEvent::Returned(returned) => _ = self.returned.insert(returned.id, returned),
+            DriverEvent::Read { partition, offset, name } => {
                 if let Some(name) = &name {
                     self.readers.entry(name.clone()).or_default().insert(node);
                 }
@@ -152,17 +152,17 @@ impl Clients {
                     name,
                 });
             }
-            Report::Processed { key } => {
+            DriverEvent::Processed { key } => {
                 self.processed.entry(key.unwrap_or_default()).or_default().push(node)
             }
-            Report::Owns { partitions, is_assignment } => {
+            DriverEvent::Owns { partitions, is_assignment } => {
                 let consumer = self.consumers.entry(node).or_default();
                 consumer.owned = partitions.into_iter().map(|partition| partition.0).collect();
                 if is_assignment {
                     consumer.assigned_at = Some(now);
                 }
             }
-            Report::Delivered { partition, offset, is_rejected } => {
+            DriverEvent::Delivered { partition, offset, is_rejected } => {
                 self.deliveries.push(Delivery {
                     consumer: node,
                     partition: partition.0,
@@ -170,7 +170,7 @@ impl Clients {
                     is_rejected,
                 });
             }
-            Report::Crashed { message } => return Err(message),
+            DriverEvent::Crashed { message } => return Err(message),
         }
         Ok(())
     }

@@ -56,7 +56,7 @@ pub(super) struct Process {
     pub answers: BTreeMap<Bytes, (Time, Struct)>,
 }
 
-pub(crate) struct Cluster<'a> {
+pub(crate) struct RealCluster<'a> {
     pub host: Box<dyn Host + 'a>,
     pub launcher: &'a Launcher<'a>,
     pub layout: &'a Layout,
@@ -81,7 +81,7 @@ pub(crate) struct Cluster<'a> {
     failure: Option<Problem>,
 }
 
-impl<'a> Cluster<'a> {
+impl<'a> RealCluster<'a> {
     /// Declares the ports and the disks, and starts no process.
     pub fn new(
         mut host: Box<dyn Host + 'a>,
@@ -89,7 +89,7 @@ impl<'a> Cluster<'a> {
         seen_root: PathBuf,
         network: Network,
         disks: &DiskSpec,
-    ) -> io::Result<Cluster<'a>> {
+    ) -> io::Result<RealCluster<'a>> {
         let layout = launcher.layout;
         host.listen((Ipv4Addr::LOCALHOST, DRIVER_PORT).into())?;
         host.relay_own_connections();
@@ -109,7 +109,7 @@ impl<'a> Cluster<'a> {
                 Metadata::Quorum(Box::new(QuorumLog::new(directories.collect())))
             }
         };
-        Ok(Cluster {
+        Ok(RealCluster {
             host,
             launcher,
             layout,

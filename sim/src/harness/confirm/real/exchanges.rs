@@ -1,6 +1,6 @@
 //! Takes from relayed requests and responses the state that no probe can ask for.
 
-use super::cluster::Cluster;
+use super::cluster::RealCluster;
 use super::network::{Message, Request};
 use super::shares::SharePartition;
 use crate::harness::confirm::layout::NodeId;
@@ -20,7 +20,7 @@ fn by_partition(topics: &[Struct]) -> BTreeMap<(TopicId, i32), &Struct> {
     all
 }
 
-impl Cluster<'_> {
+impl RealCluster<'_> {
     /// Takes a response to JoinGroup, ReadShareGroupState or WriteShareGroupState.
     pub(super) fn follow(&mut self, request: &Request, response: &Message) -> Result<(), Refusal> {
         let asked = read_request(request.api, request.frame.clone())?;

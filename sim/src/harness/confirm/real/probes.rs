@@ -3,7 +3,7 @@
 //! A probe has a connection of its own, which no fault hits. No message is delivered while it waits, so a step that
 //! follows a condition still finds the state that the probe has seen.
 
-use super::cluster::{Cluster, TICK};
+use super::cluster::{RealCluster, TICK};
 use super::network::with_size;
 use crate::harness::confirm::java::releases::has_consumer_protocol;
 use crate::harness::confirm::layout::NodeId;
@@ -58,7 +58,7 @@ fn is_success(entry: &&Struct) -> bool {
     entry.i16("ErrorCode") == 0
 }
 
-impl Cluster<'_> {
+impl RealCluster<'_> {
     /// Sends a request in the newest version up to `highest`.
     fn ask(&mut self, broker: NodeId, api: ApiKey, highest: i16, body: &Struct) -> Option<Struct> {
         let answer = self.exchange(broker, api, highest, body);

@@ -10,7 +10,7 @@ mod logins;
 use super::session::Session;
 use super::{Snapshot, state};
 use crate::gateway::security::{Checked, Gate, Users};
-use crate::harness::checks::Verdict;
+use crate::harness::checks::SessionVerdict;
 use crate::harness::cluster::Stepped;
 use crate::harness::cluster::{Input, ListError, Output, Steps};
 use crate::harness::plan::Setup;
@@ -319,7 +319,7 @@ impl Fuzzer<'_> {
 /// Writes the story of a session, and returns its verdict as JSON.
 fn verdict(snapshot: &Snapshot) -> serde_json::Value {
     assert!(!super::story::story(snapshot, false).is_empty());
-    serde_json::to_value(Verdict::of(&snapshot.history())).unwrap()
+    serde_json::to_value(SessionVerdict::of(&snapshot.history())).unwrap()
 }
 
 /// Chooses a release and a cluster. Half of the sessions use one of the newest releases, and a third have SASL and

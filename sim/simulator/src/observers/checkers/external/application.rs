@@ -4,7 +4,7 @@
 use super::fail_on::FailOn;
 use super::processing::{LateStarts, Processing};
 use super::record_id::{Ids, RecordId};
-use super::reports::{BYTES_PER_ID, Report, Reports};
+use super::reports::{ApplicationReport, BYTES_PER_ID, Reports};
 use super::whereabouts::{OnDisk, Place, Whereabouts};
 use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
@@ -216,7 +216,7 @@ impl Checks {
                 "records have no ids: start the server with --record-id key, value, header:NAME or json:FIELD".to_owned()
             );
         }
-        let report = Report::parse(json)?;
+        let report = ApplicationReport::parse(json)?;
         Arc::make_mut(application.reports.get_or_insert_default()).add(report)
     }
 

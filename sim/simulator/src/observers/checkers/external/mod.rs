@@ -23,19 +23,22 @@ mod whereabouts;
 mod writes;
 
 pub use application::ApplicationAccount;
+#[cfg(feature = "cli")]
+pub use application::{ApplicationLoss, Origin, RecordList};
+#[cfg(feature = "cli")]
+pub use fail_on::FailOn;
+#[cfg(feature = "cli")]
+pub use judged::Judgement;
 pub use log_records::{RecordState, log_records};
 pub use record_id::RecordId;
 pub(crate) use record_id::field_of;
+#[cfg(feature = "cli")]
+pub use reports::ApplicationReport;
 pub use reused_sequences::DroppedBatch;
 #[cfg(feature = "cli")]
-pub use {
-    application::{ApplicationLoss, Origin, RecordList},
-    fail_on::FailOn,
-    judged::Judgement,
-    reports::Report,
-    skipped::Skipped,
-    whereabouts::Place,
-};
+pub use skipped::Skipped;
+#[cfg(feature = "cli")]
+pub use whereabouts::Place;
 
 use super::memory::committed_log::CommittedLog;
 use super::memory::transactions::{End, TransactionKey};

@@ -13,7 +13,7 @@ pub(super) const BYTES_PER_ID: usize = 48;
 /// The body of `POST /report`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Report {
+pub struct ApplicationReport {
     #[serde(default)]
     pub acknowledged: Vec<Box<str>>,
     pub processed: Option<Vec<Box<str>>>,
@@ -51,9 +51,9 @@ pub(super) struct Processed<'a> {
     pub by_topic: BTreeMap<Option<&'a str>, BTreeMap<&'a str, u64>>,
 }
 
-impl Report {
+impl ApplicationReport {
     /// Parses the body of a request.
-    pub fn parse(json: &str) -> Result<Report, String> {
+    pub fn parse(json: &str) -> Result<ApplicationReport, String> {
         const EXPECTED: &str = r#"expected {"acknowledged": ["id", …], "processed": ["id", …], "group": "name", "topic": "name"}"#;
         if !json.trim_start().starts_with('{') {
             return Err(format!("the report is not a JSON object; {EXPECTED}"));
@@ -64,8 +64,8 @@ impl Report {
 
 impl Reports {
     /// Adds a report, unless it exceeds the memory limit.
-    pub fn add(&mut self, report: Report) -> Result<(), String> {
-        let Report { acknowledged, processed, group, topic } = report;
+    pub fn add(&mut self, report: ApplicationReport) -> Result<(), String> {
+        let ApplicationReport { acknowledged, processed, group, topic } = report;
         let texts = acknowledged.iter().chain(processed.iter().flatten()).chain(&group).chain(&topic);
         let bytes = self.bytes + texts.map(|text| BYTES_PER_ID + text.len()).sum::<usize>();
         if bytes > MOST_BYTES {

@@ -40,7 +40,7 @@ pub(super) fn awaited(
     machines: &dyn Machines,
     member_ids: &BTreeMap<Arc<str>, NodeId>,
 ) -> Vec<Timer> {
-    let mut search = Search { nodes, machines, member_ids, found: Vec::new() };
+    let mut search = TimerSearch { nodes, machines, member_ids, found: Vec::new() };
     for node in all_nodes(nodes).filter(|node| nodes.slot(*node).status == Status::Up) {
         search.of_control_plane(node);
         search.of_consumer(node);
@@ -54,14 +54,14 @@ pub(super) fn awaited(
     search.found
 }
 
-struct Search<'a> {
+struct TimerSearch<'a> {
     nodes: &'a Nodes,
     machines: &'a dyn Machines,
     member_ids: &'a BTreeMap<Arc<str>, NodeId>,
     found: Vec<Timer>,
 }
 
-impl Search<'_> {
+impl TimerSearch<'_> {
     fn add(&mut self, kind: &'static str, node: NodeId, about: &Arc<str>, (ends, length): (Time, Micros)) {
         self.found.push(Timer { kind, node, about: Arc::clone(about), ends, length });
     }

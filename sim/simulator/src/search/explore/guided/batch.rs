@@ -4,7 +4,7 @@
 use super::Part;
 use super::corpus::Start;
 use super::root::Root;
-use super::run::{Plan, Run};
+use super::run::{GuidedPlan, Run};
 use super::states::{Moment, combine};
 use crate::engine::kernel::host::host;
 use crate::observers::checkers::{PROPERTIES, PropertyKind};
@@ -32,7 +32,7 @@ pub(super) struct Trial {
     /// The outcome, without the details of a failure. Its seed is the trial's number. Its events are only those that
     /// were simulated for this trial.
     pub outcome: Outcome,
-    pub plan: Arc<Plan>,
+    pub plan: Arc<GuidedPlan>,
     /// The states that the trial reached.
     pub states: BTreeMap<u64, Moment>,
     pub failure: Option<Candidate>,
@@ -177,6 +177,6 @@ fn failed_boot(question: &Question, root: &Root, number: u64) -> Trial {
         ..question.run_plan((&generated, &root.validated), root.seed, false, None).0
     };
     let failure = outcome.fails().then_some(Candidate { generated, signature: 0, events: outcome.events });
-    let plan = Arc::new(Plan { seed: root.seed, edition: root.edition, steps: Vec::new(), names: 0 });
+    let plan = Arc::new(GuidedPlan { seed: root.seed, edition: root.edition, steps: Vec::new(), names: 0 });
     Trial { outcome, plan, states: BTreeMap::new(), failure }
 }

@@ -3,7 +3,7 @@
 //! The search prefers states that few trials have reached and that it has rarely continued from. The numbers of states
 //! and of runs are limited, so memory is bounded however long the search runs.
 
-use super::run::Plan;
+use super::run::GuidedPlan;
 use super::states::{Area, Moment};
 use crate::engine::kernel::entropy::mix;
 use crate::search::explore::draw::Draw;
@@ -35,7 +35,7 @@ pub(super) struct Start {
     /// The hash that identifies the state.
     pub state: u64,
     /// A run that reaches the state.
-    pub plan: Arc<Plan>,
+    pub plan: Arc<GuidedPlan>,
     pub moment: Moment,
     /// The number of actions before the moment.
     pub actions: usize,
@@ -91,7 +91,7 @@ impl Corpus {
 
     /// Adds the states that a trial has reached. `plan` is `None` for a trial that failed, because continuing its run
     /// would mostly repeat its failure.
-    pub fn add(&mut self, number: u64, plan: Option<&Arc<Plan>>, states: &BTreeMap<u64, Moment>) {
+    pub fn add(&mut self, number: u64, plan: Option<&Arc<GuidedPlan>>, states: &BTreeMap<u64, Moment>) {
         let steps = plan.iter().flat_map(|plan| &plan.steps);
         let mut actions: Vec<_> = steps.filter_map(|timed| timed.chosen_at).collect();
         actions.shared_sort();

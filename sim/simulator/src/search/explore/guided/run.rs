@@ -37,7 +37,7 @@ pub(super) struct Timed {
 
 /// The steps of a finished run, from which a later run can repeat any prefix.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub(super) struct GuidedPlan {
     /// The seed of the root.
     pub seed: u64,
     pub edition: Edition,
@@ -125,7 +125,7 @@ impl<'a> Run<'a> {
     }
 
     /// Repeats an earlier run of the same root up to a moment. The earlier run's later steps become due.
-    pub fn repeat(&mut self, plan: &Plan, moment: &Moment) {
+    pub fn repeat(&mut self, plan: &GuidedPlan, moment: &Moment) {
         (self.due, self.names) = (plan.steps.clone(), plan.names);
         // To intercept a message, the run must stop before the event that sends it.
         self.advance(moment.at - Micros(u64::from(moment.message.is_some())), usize::MAX);
@@ -324,14 +324,14 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the steps that have run so far, as a plan that later runs can repeat.
-    pub fn plan(&self) -> Plan {
+    pub fn plan(&self) -> GuidedPlan {
         let steps = self.done.iter().chain(&self.due).chain(self.open.iter().flatten());
         let mut steps: Vec<Timed> = steps.cloned().collect();
         // The steps of an open action have not run, whatever their time says.
         let now = self.now();
         steps[self.done.len()..].iter_mut().for_each(|timed| timed.at = timed.at.max(now));
         steps.shared_sort_by_key(|timed| timed.at);
-        Plan { seed: self.root.seed, edition: self.root.edition, steps, names: self.names }
+        GuidedPlan { seed: self.root.seed, edition: self.root.edition, steps, names: self.names }
     }
 
     /// Returns the steps of a scenario that repeats the run up to now.

@@ -5,7 +5,7 @@
 
 use super::corpus::{Counts, Start};
 use super::root::Root;
-use super::run::{Plan, Timed};
+use super::run::{GuidedPlan, Timed};
 use super::search::GuidedSearch;
 use super::states::{Area, Moment};
 use crate::engine::kernel::signals::Message;
@@ -161,7 +161,7 @@ impl Store {
     pub fn save(&self, search: &GuidedSearch<'_>) -> Result<(), Problem> {
         let question = search.question();
         let (mut plans, mut roots) = (Vec::<SavedPlan>::new(), RootHashes::default());
-        let mut places: BTreeMap<*const Plan, usize> = BTreeMap::new();
+        let mut places: BTreeMap<*const GuidedPlan, usize> = BTreeMap::new();
         for start in search.corpus.rarest(MOST_SAVED_PLANS) {
             let place = *places.entry(Arc::as_ptr(&start.plan)).or_insert_with(|| {
                 plans.push(SavedPlan::of(
@@ -234,7 +234,7 @@ impl RootHashes {
 }
 
 impl SavedPlan {
-    fn of(plan: &Plan, root: u64) -> SavedPlan {
+    fn of(plan: &GuidedPlan, root: u64) -> SavedPlan {
         let step = |timed: &Timed| (timed.at.0, timed.chosen_at.map(|at| at.0), (*timed.step).clone());
         let steps = plan.steps.iter().map(step).collect();
         SavedPlan {
@@ -254,7 +254,7 @@ impl SavedPlan {
             step: Arc::new(step),
         };
         let steps = self.steps.into_iter().map(timed).collect();
-        let plan = Arc::new(Plan { seed: self.seed, edition: self.edition, steps, names: self.names });
+        let plan = Arc::new(GuidedPlan { seed: self.seed, edition: self.edition, steps, names: self.names });
         self.starts.into_iter().map(move |SavedStart { state, area, at, node, actions, message }| {
             let message = message.and_then(|(api, is_response, client, server)| {
                 Some(Message {

@@ -3,7 +3,7 @@
 use super::batch::Batch;
 use super::corpus::{Corpus, MOST_PLANS, MOST_STARTS};
 use super::root::Root;
-use super::run::{Plan, Run};
+use super::run::{GuidedPlan, Run};
 use super::search::GuidedSearch;
 use super::states::{Area, Moment};
 use crate::scenarios::file::Scenario;
@@ -74,8 +74,12 @@ fn the_corpus_keeps_a_limited_number_of_runs_and_prefers_rare_states() {
     let corpus_of = |trials: usize, new_states: u64| {
         let (mut corpus, common) = (Corpus::default(), u64::MAX);
         for trial in 0..trials as u64 {
-            let plan =
-                Arc::new(Plan { seed: trial, steps: Vec::new(), names: 0, edition: Default::default() });
+            let plan = Arc::new(GuidedPlan {
+                seed: trial,
+                steps: Vec::new(),
+                names: 0,
+                edition: Default::default(),
+            });
             let states = (new_states * trial..new_states * (trial + 1)).chain([common]);
             corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<BTreeMap<_, _>>());
         }

@@ -6,7 +6,7 @@ use crate::observers::trace::layout::{counted, enumerated};
 use crate::search::why::analysis::Why;
 use crate::search::why::failure::Failure;
 use crate::search::why::finding::{Finding, Fix};
-use crate::search::why::rerun::Outcome;
+use crate::search::why::rerun::RerunOutcome;
 use crate::search::why::scenario_causes::Remedy;
 use crate::search::why::scenario_causes::adjustment::Adjustment;
 use crate::search::why::step_words::in_words;
@@ -141,9 +141,9 @@ pub(super) fn with_variations(why: &Why) -> Vec<String> {
     for WithoutField { field, outcome } in &why.fields {
         let condition = format!("without `cluster.{field}`");
         sentences.push(match outcome {
-            Outcome::Prevented { remaining } => prevented(&why.failure, &condition, Some(remaining)),
-            Outcome::Fails => format!("{} {condition}", still_fails(why)),
-            Outcome::Impossible => format!("the scenario cannot be run {condition}"),
+            RerunOutcome::Prevented { remaining } => prevented(&why.failure, &condition, Some(remaining)),
+            RerunOutcome::Fails => format!("{} {condition}", still_fails(why)),
+            RerunOutcome::Impossible => format!("the scenario cannot be run {condition}"),
         });
     }
     sentences.extend(without_steps(why));

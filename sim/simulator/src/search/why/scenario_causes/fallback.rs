@@ -16,7 +16,7 @@ use crate::search::why::change::later;
 use crate::search::why::failing_run::FailingRun;
 use crate::search::why::failure::Failure;
 use crate::search::why::prevention::all_steps;
-use crate::search::why::rerun::{Outcome, Reruns};
+use crate::search::why::rerun::{RerunOutcome, Reruns};
 use crate::search::why::search::Search;
 use kafka::config::{ConfigKind, has_an_effect, names};
 use kafka::era::{Era, Release};
@@ -84,7 +84,7 @@ impl Fallback<'_> {
         for change in later(&upgraded.in_release(oldest)) {
             let reverted = upgraded.with(&[(change.rule.to_owned(), change.from.to_owned())]);
             if change.since <= case.release
-                && self.reruns.outcome(&reverted, self.failure) == Some(Outcome::Fails)
+                && self.reruns.outcome(&reverted, self.failure) == Some(RerunOutcome::Fails)
             {
                 let behaviour = change.value_before().about.trim();
                 cause.explanation += &format!(" It lacks the change {change}. Its behaviour: {behaviour}");

@@ -1,0 +1,227 @@
+//! The playground's API: the requests that a page in a browser sends to Trial, and the responses.
+//!
+//! 1. A request is a JSON object with an action (`do`) and usually a [`Subject`]: a scenario and the user's options.
+//!    [`answer`] returns `{"answer": …}`, or `{"problems": […]}` with the source location of each problem.
+//! 2. A long request reports its progress through a callback, which can also cancel it.
+//! 3. Runs use the same code as the command line, and have the same hashes. This module has no browser-specific code;
+//!    that is in the package `sim/browser/`.
+
+mod intervene;
+pub mod search;
+mod subject;
+
+pub use subject::Subject;
+
+use super::playground::search::Tell;
+use super::view::model::ViewModel;
+use super::view::{page, trace};
+use kafka::config::{ConfigKind, Definition, has_an_effect};
+use kafka::era::Era;
+use kafka::rules::Rules;
+use kafka::time::Time;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::eras::can_run;
+use simulator::scenarios::file::schema;
+use simulator::scenarios::find::Story;
+use simulator::scenarios::matrix::demanded;
+use simulator::scenarios::matrix_data::matrix_json;
+use simulator::scenarios::parse::read_text;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, run, run_kept};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::{builtin, report};
+use simulator::search::explore::profile::Profile;
+
+/// A request that the playground page in the browser sends to the simulator.
+#[derive(Deserialize, Debug)]
+#[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
+enum Question {
+    /// Lists the Kafka releases, the behaviours that differ between them, the fault profiles and the built-in
+    /// scenarios. Also returns the schema of scenario files.
+    About {},
+    /// Returns a table of the results that each built-in scenario expects in each Kafka release.
+    Matrix {},
+    /// Returns the file text of a built-in scenario.
+    Story { name: String },
+    /// Returns the HTML page of `trial view`, without trace data.
+    Page {},
+    /// Validates a scenario, and returns its title, release, seed and warnings.
+    Check { subject: Subject },
+    /// Runs a scenario and returns its trace, optionally with a second run for comparison.
+    Run { subject: Subject },
+    /// Returns the text of a scenario that runs like the given one until `at_us`, and then executes `step`.
+    Intervene { subject: Subject, at_us: u64, step: Option<Box<Step>> },
+    /// Runs a scenario once in each Kafka release for which the scenario file gives an expected result.
+    Releases { subject: Subject },
+    /// Runs a scenario several times, once for each random seed in a range.
+    Seeds { subject: Subject, from: u64, count: u64 },
+    /// Runs randomly generated workloads and faults on the cluster that the given scenario defines.
+    Explore { subject: Subject, profile: String, from: u64, count: u64 },
+    /// Reduces a failing scenario to the smallest scenario that fails in the same way.
+    Shrink { subject: Subject },
+}
+
+/// Handles one JSON request from the playground page in the browser, and returns the JSON response.
+pub fn answer(question: &str, report: Tell<'_>) -> Value {
+    let asked = serde_json::from_str(question)
+        .map_err(|error| Problem::new(format!("the playground web page sent an invalid request: {error}")));
+    match asked.and_then(|asked| dispatch(asked, report)) {
+        Ok(answer) => json!({ "answer": answer }),
+        Err(problem) => {
+            let all = std::iter::once(&problem).chain(&problem.more);
+            json!({ "problems": all.map(in_json).collect::<Vec<_>>(), "text": problem.render(false) })
+        }
+    }
+}
+
+fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
+    match question {
+        Question::About {} => Ok(about()),
+        Question::Matrix {} => matrix(),
+        Question::Page {} => Ok(page::page(&Value::Null).into()),
+        Question::Story { name } => {
+            let found = builtin::scenarios().find(|(known, _)| *known == builtin::current_name(&name));
+            let near = || builtin::scenarios().map(|(known, _)| known);
+            let (_, text) = found.ok_or_else(|| {
+                Problem::new(format!("there is no built-in scenario named `{name}`"))
+                    .near_or_list(&name, near())
+            })?;
+            Ok(text.into())
+        }
+        Question::Check { subject } => {
+            let ready = subject.validated()?;
+            Ok(json!({
+                "title": ready.scenario().title,
+                "era": first_era(&ready).to_string(),
+                "seed": subject.seed_for(&ready)?.to_string(),
+                "unused": ready.unused,
+                "warnings": ready.warnings(),
+            }))
+        }
+        Question::Run { subject } => {
+            let (ready, beside) = subject.both_sides()?;
+            let seed = subject.seed_for(&ready)?;
+            let mut first = run_with_trace(&ready, seed)?;
+            if let Some(ready) = beside {
+                // The user asked to compare two runs of the scenario. Report the first run's result before starting the
+                // second run, so that each run can have its own time limit.
+                report(&first["came"]);
+                let mut second = run_with_trace(&ready, seed)?;
+                first["beside"] = second["came"].take();
+                first["trace"]["beside"] = second["trace"].take();
+            }
+            Ok(first)
+        }
+        Question::Intervene { subject, at_us, step } => {
+            intervene::intervene(&subject, Time(at_us), step.map(|step| *step)).map(Value::from)
+        }
+        Question::Releases { subject } => {
+            let ready = Subject { era: String::new(), ..subject.clone() }.validated()?;
+            let seed = subject.seed_for(&ready)?;
+            let mut eras: Vec<&Era> = ready.eras.iter().collect();
+            eras.sort_by_key(|era| era.release);
+            for era in eras {
+                let result = run(&ready, era, seed, false)?;
+                if !report(&came(&ready, &result)) {
+                    break;
+                }
+            }
+            Ok(Value::Null)
+        }
+        Question::Seeds { subject, from, count } => {
+            let ready = subject.validated()?;
+            for seed in from..from.saturating_add(count) {
+                let result = run(&ready, first_era(&ready), seed, false)?;
+                if !report(&came(&ready, &result)) {
+                    break;
+                }
+            }
+            Ok(Value::Null)
+        }
+        Question::Explore { subject, profile, from, count } => {
+            search::explore(&subject, &profile, from..from.saturating_add(count), report)
+        }
+        Question::Shrink { subject } => search::shrunk(&subject, report),
+    }
+}
+
+/// Runs a scenario, and returns its result, the printed text that narrates the run, and its JSON trace. The simulated
+/// cluster is dropped on return to save the browser's memory.
+fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
+    let result = run_kept(ready, first_era(ready), seed, None)?;
+    Ok(json!({
+        "came": came(ready, &result),
+        "story": report::story(ready, &result, Zoom::Story, false),
+        "trace": trace::trace(&ViewModel::from_run(ready, &result)),
+    }))
+}
+
+/// Returns the choices that the playground page offers to the user: Kafka releases, behaviours that differ between
+/// releases, settings, fault profiles and built-in scenarios. Also returns the JSON schema of scenario files.
+fn about() -> Value {
+    let mut profiles = Profile::ALL;
+    profiles.sort_by_key(|profile| *profile != Profile::default());
+    let profiles = profiles.iter().map(|profile| json!({ "name": profile.name(), "about": profile.about() }));
+    let rules = Rules::list().into_iter().map(|rule| {
+        let values: Vec<&str> = rule.values.iter().map(|value| value.name).collect();
+        json!({ "name": rule.name, "about": rule.about, "values": values })
+    });
+    let settings = |kind: ConfigKind| {
+        let known = Definition::all(kind).iter().map(|known| known.name);
+        known.filter(|name| has_an_effect(kind, name)).collect::<Vec<_>>()
+    };
+    json!({
+        "version": env!("CARGO_PKG_VERSION"),
+        "releases": can_run().rev().map(|release| release.to_string()).collect::<Vec<_>>(),
+        "rules": rules.collect::<Vec<_>>(),
+        "settings": {
+            "broker": settings(ConfigKind::Broker),
+            "topic": settings(ConfigKind::Topic),
+            "producer": settings(ConfigKind::Producer),
+            "consumer": settings(ConfigKind::Consumer),
+        },
+        "profiles": profiles.collect::<Vec<_>>(),
+        "stories": Story::all().iter().map(Story::json).collect::<Vec<_>>(),
+        "schema": serde_json::from_str::<Value>(&schema()).expect("the schema is valid JSON"),
+    })
+}
+
+fn matrix() -> Result<Value, Problem> {
+    let read = |(name, text): (&str, &str)| read_text(Source::of(name, text), None, &[], &[]);
+    let all: Vec<ValidScenario> = builtin::scenarios().map(read).collect::<Result<_, _>>()?;
+    Ok(matrix_json(&demanded(&all, "")))
+}
+
+/// Returns the result of a run as in `trial run --format json`, with a text summary added.
+fn came(ready: &ValidScenario, result: &RunResult) -> Value {
+    let wanted = ready.verdict(&result.era).filter(|_| !ready.is_changed);
+    let mut came = report::json(ready, result, wanted);
+    came["in_words"] = report::in_full(result).into();
+    came["is_broken"] = report::is_broken(result).into();
+    came
+}
+
+/// Converts an error to JSON for the page's editor. Positions are in UTF-16 code units, as in JavaScript.
+fn in_json(problem: &Problem) -> Value {
+    let mut object = json!({ "what": problem.what, "help": problem.help });
+    if let Some(place) = &problem.place {
+        let (line, column) = place.source.line_and_column(place.bytes.start);
+        let text = &place.source.text;
+        let units = |byte: usize| {
+            let until = text.char_indices().take_while(|(at, _)| *at < byte);
+            until.map(|(_, char)| char.len_utf16()).sum::<usize>()
+        };
+        object["line"] = line.into();
+        object["column"] = column.into();
+        object["from"] = units(place.bytes.start).into();
+        object["to"] = units(place.bytes.end).into();
+    }
+    object
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,277 @@
+//! `trial eras`: compares Kafka releases. The command prints one of these:
+//!
+//! - The result of one scenario in each release that its file lists.
+//! - A table of the results of many scenarios.
+//! - The changes of the rules from release to release.
+
+pub mod arguments;
+pub mod upgrade;
+
+use super::eras::arguments::ErasArguments;
+use super::files::read_all;
+use super::options::Format;
+use super::out::Out;
+use super::outcome::CommandOutcome;
+use super::run::verdicts::outcome;
+use kafka::era::{RELEASES, Release};
+use kafka::rules::{Rules, plain_name};
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::builtin;
+use simulator::scenarios::eras::rule_names;
+use simulator::scenarios::matrix::{self, Cell};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report::era_table;
+use simulator::scenarios::run::{run as run_trial, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::jobs;
+use simulator::search::why::known::KNOWN;
+
+/// Runs `trial eras`.
+pub fn eras(arguments: &ErasArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+    if let Some(rule) = &arguments.list {
+        let is_rule = rule_names().any(|name| name.contains(rule));
+        let flaws: Vec<_> =
+            KNOWN.iter().filter(|known| !rule.is_empty() && known.name.contains(rule)).collect();
+        if !is_rule && flaws.is_empty() {
+            let problem = Problem::new(format!("there is no rule with `{rule}` in its name"));
+            let names = rule_names().chain(KNOWN.iter().map(|known| known.name));
+            return Err(problem.near_or_list(rule, names));
+        }
+        let mut parts = Vec::from_iter(is_rule.then(|| rule_changes(rule)));
+        for known in flaws {
+            let sentences = [known.sentences(), known.details()].concat();
+            let lines: Vec<String> = sentences.iter().flat_map(|sentence| wrapped(sentence, PAGE)).collect();
+            parts.push(lines.join("\n") + "\n");
+        }
+        out.text(&parts.join("\n"));
+        return Ok(CommandOutcome::AsExpected);
+    }
+    if arguments.files.is_empty() {
+        return Err(Problem::new("`trial eras` needs a scenario file, or a directory of scenario files")
+            .help("`trial eras --list` prints what changed from release to release"));
+    }
+    if let Some(releases) = upgrade::releases(&arguments.files) {
+        let (from, to) = releases?;
+        return upgrade::upgrade(from, to, arguments, out);
+    }
+    if arguments.format == Format::Json || arguments.all {
+        return Err(Problem::new("`--format json` and `--all` apply only to an upgrade report").help(
+            "use `trial eras 2.8.0..3.9.2 --format json` to compare two releases, or `trial run FILE \
+                 --format json` to run a scenario",
+        ));
+    }
+    let all = read_all(&arguments.files, None, &[], &arguments.settings.set)?;
+    all.iter().for_each(|ready| out.warnings(&ready.warnings()));
+    match &all[..] {
+        [one] => single(one, out),
+        many => matrix(arguments, many, out),
+    }
+}
+
+/// Runs one scenario in each of its releases, and prints a line for each release.
+fn single(ready: &ValidScenario, out: &mut Out) -> Result<CommandOutcome, Problem> {
+    let mut results = Vec::new();
+    let mut failed = None;
+    jobs::in_order(
+        ready.eras.len(),
+        |index| run_trial(ready, &ready.eras[index], seed_of(ready, None), true),
+        |result| match result {
+            Ok(result) => {
+                results.push(result);
+                true
+            }
+            Err(aborted) => {
+                failed = Some(aborted);
+                false
+            }
+        },
+    );
+    if let Some(aborted) = failed {
+        return Err(aborted.into());
+    }
+    out.notes(ready);
+    out.warnings(&results[0].warnings());
+    let table = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
+        era_table(ready, &results)
+    });
+    out.text(&table);
+    if table.contains(" – ") {
+        out.text(&releases_that_were_run(ready));
+    }
+    let mut total = CommandOutcome::AsExpected;
+    for result in &results {
+        // If the user overrode a Kafka setting with `--set`, the verdicts in the scenario file do not apply.
+        let demanded = ready.verdict(&result.era).filter(|_| ready.set.is_empty());
+        let is = outcome(demanded, result);
+        total = total.max(is);
+        if demanded.is_some() && is == CommandOutcome::Differs {
+            let (file, era) = (&ready.parsed.source.name, &result.era);
+            out.line(&format!(
+                "the result in Kafka {era} is not what the scenario file expects: see `trial run \
+                 {file} --era {era}`"
+            ));
+        }
+    }
+    Ok(total)
+}
+
+/// Returns a footnote that lists the Kafka releases in which the scenario was run. The results table above the footnote
+/// shows ranges of releases, and a range can include releases that were not run.
+fn releases_that_were_run(ready: &ValidScenario) -> String {
+    let mut eras: Vec<_> = ready.eras.iter().collect();
+    eras.sort_by_key(|era| era.release);
+    let names: Vec<String> = eras.iter().map(ToString::to_string).collect();
+    let text = format!(
+        "Only the releases in the file's `verdicts` were run: {releases}. Releases between them were not run.",
+        releases = names.join(", ")
+    );
+    let file = &ready.parsed.source.name;
+    wrapped(&text, PAGE).join("\n") + &format!("\nTo run another release: `trial run {file} --era RELEASE`\n")
+}
+
+/// Runs many scenarios, and prints the distinct results of each scenario with the releases that produce them.
+fn matrix(
+    arguments: &ErasArguments,
+    all: &[ValidScenario],
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
+    let directory = match &arguments.files[..] {
+        // This function is called only when there are several scenarios to run. A single path on the command line must
+        // therefore be a directory.
+        [one] => builtin::locate(one).display().to_string(),
+        _ => String::new(),
+    };
+    let jobs: Vec<(usize, usize)> = all
+        .iter()
+        .enumerate()
+        .flat_map(|(scenario, ready)| (0..ready.eras.len()).map(move |era| (scenario, era)))
+        .collect();
+    let mut came: Vec<Vec<(Release, Cell)>> = vec![Vec::new(); all.len()];
+    let mut differing = Vec::new();
+    let mut failed = None;
+    let mut done = 0;
+    jobs::in_order(
+        jobs.len(),
+        |index| {
+            let (scenario, era) = jobs[index];
+            let ready = &all[scenario];
+            let record = !ready.scenario().sees.is_empty();
+            let result = run_trial(ready, &ready.eras[era], seed_of(ready, None), record)?;
+            let cell = match result.unmet {
+                Some(_) => Cell::NotReached,
+                // The simulation did not reach a state that the scenario file expects. That normally ends the run, but
+                // this run continued because the user overrode a Kafka setting with `--set`.
+                None if !result.missed.is_empty() => Cell::NotReached,
+                None => Cell::Came(result.verdict.clone()),
+            };
+            let demanded = ready.verdict(&result.era);
+            // If the user overrode a Kafka setting with `--set`, the verdicts in the scenario file do not apply.
+            let is =
+                if ready.set.is_empty() { outcome(demanded, &result) } else { CommandOutcome::AsExpected };
+            Ok((cell, is))
+        },
+        |result: Result<(Cell, CommandOutcome), Problem>| match result {
+            Ok((cell, is)) => {
+                let (scenario, era) = jobs[done];
+                done += 1;
+                let era = &all[scenario].eras[era];
+                came[scenario].push((era.release, cell));
+                if is == CommandOutcome::Differs {
+                    let file = &all[scenario].parsed.source.name;
+                    differing.push(format!(
+                        "the result is not what the scenario file expects: see `trial run {file} --era {era}`"
+                    ));
+                }
+                true
+            }
+            Err(problem) => {
+                failed = Some(problem);
+                false
+            }
+        },
+    );
+    if let Some(problem) = failed {
+        return Err(problem);
+    }
+    out.text(&matrix::matrix(&matrix::rows(all, &directory, came)));
+    differing.iter().for_each(|line| out.line(line));
+    Ok(if differing.is_empty() { CommandOutcome::AsExpected } else { CommandOutcome::Differs })
+}
+
+/// Formats the output of `trial eras --list`: the rules that changed in each release, with the old value, the new
+/// value, and the KIP or KAFKA number. Lists only rules with a name that contains `wanted`. If a rule has a second,
+/// more descriptive name, that name follows in parentheses.
+fn rule_changes(wanted: &str) -> String {
+    let rules = Rules::list();
+    let mut text = String::from(
+        "A rule is a Kafka behaviour that differs between releases. Under the first release, every rule is listed.\n\
+         Under each later release, the rules that changed are listed, with old value, new value and meaning.\n\
+         A release that is not listed behaves like the previous release in its release series.\n",
+    );
+    let mut before: Option<Vec<(&str, &str)>> = None;
+    for release in RELEASES {
+        let values = Rules::of(*release).values();
+        let mut lines = Vec::new();
+        for (index, (rule, value)) in values.iter().enumerate() {
+            let old = before.as_ref().map(|before| before[index].1);
+            let plain = plain_name(rule);
+            let is_wanted = rule.contains(wanted) || plain.is_some_and(|plain| plain.contains(wanted));
+            if old == Some(*value) || !is_wanted {
+                continue;
+            }
+            let name = plain.map_or_else(|| (*rule).to_owned(), |plain| format!("{rule} ({plain})"));
+            let info = &rules[index];
+            let known = info.values.iter().find(|known| known.name == *value);
+            let known = known.expect("a release rule's value is in its list of values");
+            let about = known.about.trim();
+            let about = match old {
+                None => {
+                    lines.push(format!("  {name}: {value}"));
+                    format!("{} {about}", info.about)
+                }
+                Some(old_value) => {
+                    let kip_or_issue = &known.source;
+                    lines.push(format!("  {name}: {old_value} → {value}  ({kip_or_issue})"));
+                    about.to_owned()
+                }
+            };
+            lines.extend(wrapped(&about, PAGE - 6).iter().map(|line| format!("      {line}")));
+        }
+        if !lines.is_empty() {
+            text += &format!("\n{release}\n{}\n", lines.join("\n"));
+        }
+        before = Some(values);
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_list_of_rule_changes_names_each_release_once() {
+        let rule_changes = super::rule_changes("");
+        assert!(
+            rule_changes.contains("\n0.11.0.0\n  truncation: to-high-watermark → to-epoch-end  (KIP-101)\n"),
+            "{rule_changes}"
+        );
+        assert!(rule_changes.contains("\n2.8.0\n"));
+        assert_eq!(rule_changes.matches("\n0.10.2.0\n").count(), 1);
+        let one = super::rule_changes("broker-epoch");
+        assert!(one.matches("\n  broker-epoch: ").count() > 1 && !one.contains("  truncation"), "{one}");
+        let wide = rule_changes.lines().find(|line| line.chars().count() > super::PAGE);
+        assert_eq!(wide, None);
+        for rule in super::Rules::list() {
+            assert!(
+                !rule.about.is_empty() && rule.about.ends_with('.'),
+                "the description of {} must be a sentence",
+                rule.name
+            );
+            let silent = rule.values.iter().find(|value| !value.about.trim().ends_with('.'));
+            assert!(
+                silent.is_none(),
+                "{}: the description of each value must be a sentence: {silent:?}",
+                rule.name
+            );
+        }
+    }
+}

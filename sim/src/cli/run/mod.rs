@@ -1,0 +1,393 @@
+//! `trial run`: runs one scenario file, prints its story, and checks the file's verdicts. Given many files, the command
+//! checks them all and prints a summary of each.
+
+pub mod arguments;
+pub mod seeds;
+pub mod summary;
+pub mod timings;
+pub mod verdicts;
+
+use super::disks::Disks;
+use super::files::read_all;
+use super::identity::identity;
+use super::options::Format;
+use super::out::Out;
+use super::outcome::CommandOutcome;
+use super::run::arguments::RunArguments;
+use super::run::verdicts::{demanded, difference_lines, eras_of, outcome, why_not};
+use kafka::era::Era;
+use simulator::observers::metrics::history::{chart_names, default_charts};
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::layout::{PAGE, table, wrapped};
+use simulator::scenarios::compare::fits;
+use simulator::scenarios::condition::needs_machines;
+use simulator::scenarios::file::Verdict;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report::{self, ELSEWHERE};
+use simulator::scenarios::run::{Aborted, RunResult, first_era, run as run_trial, run_charted, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::{eras, what_if};
+use simulator::search::jobs;
+use simulator::simulation::metrics_report;
+
+/// Runs `trial run`.
+pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
+    let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
+    let all = read_all(&arguments.files, asked.as_ref(), &arguments.overrides.rule, &arguments.settings.set)?;
+    if arguments.format == Format::Text {
+        all.iter().for_each(|ready| out.notes(ready));
+    }
+    all.iter().for_each(|ready| out.warnings(&ready.warnings()));
+    if arguments.timings {
+        return timings::run(arguments, &all, out);
+    }
+    let is_one = all.len() == 1 && arguments.seeds.is_none() && arguments.format == Format::Text;
+    if !arguments.chart.is_empty() && !is_one && arguments.format == Format::Text {
+        return Err(Problem::new("`--chart` draws the run of one scenario file, but several were given")
+            .help("give one file, or add `--format json`"));
+    }
+    all.iter().try_for_each(|ready| check_charts(&arguments.chart, ready))?;
+    let disks = arguments.disks.as_deref().map(|folder| Disks::prepare(folder, !is_one, out)).transpose()?;
+    let disks = disks.as_ref();
+    if let Some(seeds) = &arguments.seeds {
+        return seeds::run(arguments, &all, seeds.clone(), disks, out);
+    }
+    match &all[..] {
+        _ if arguments.summary && arguments.format == Format::Text => {
+            summary::run(arguments, &all, disks, out)
+        }
+        [one] if is_one => story(arguments, one, disks, out),
+        many => list(arguments, many, disks, out),
+    }
+}
+
+/// Checks that a scenario can have each metric that `--chart` names.
+fn check_charts(charts: &[String], ready: &ValidScenario) -> Result<(), Problem> {
+    let known = chart_names(ready.names.has_machines());
+    match charts.iter().find(|name| !known.contains(name.as_str())) {
+        None => Ok(()),
+        Some(name) if chart_names(true).contains(name.as_str()) => Err(needs_machines(name)),
+        Some(name) => {
+            let problem = Problem::new(format!("`--chart` names the unknown metric `{name}`"));
+            Err(problem.near_or_list(name, known.iter().copied()))
+        }
+    }
+}
+
+/// Runs a scenario, and collects the metrics that `--metrics` and `--chart` ask for.
+fn run_as_asked(
+    arguments: &RunArguments,
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    record: bool,
+) -> Result<RunResult, Box<Aborted>> {
+    if arguments.chart.is_empty() {
+        return match arguments.metrics {
+            true => run_charted(ready, era, seed, record, default_charts(ready.names.has_machines())),
+            false => run_trial(ready, era, seed, record),
+        };
+    }
+    let mut known = chart_names(true);
+    let charts: Vec<&str> = arguments.chart.iter().filter_map(|name| known.take(name.as_str())).collect();
+    run_charted(ready, era, seed, record, &charts)
+}
+
+/// Runs one scenario file. Prints the story for one Kafka release, and a line with the result in each release.
+fn story(
+    arguments: &RunArguments,
+    ready: &ValidScenario,
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
+    let (era, seed) = (first_era(ready), seed_of(ready, arguments.which.seed));
+    let result = match run_as_asked(arguments, ready, era, seed, true) {
+        Ok(result) => result,
+        Err(aborted) => return Err(report_abort(arguments, ready, *aborted, out)),
+    };
+    disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
+    let wanted = demanded(arguments, ready, era);
+    let mut outcome = self::outcome(wanted, &result);
+    if why_not(ready, wanted, &result).is_some() {
+        outcome = CommandOutcome::AsExpected;
+    }
+    out.warnings(&result.warnings());
+    out.line(&identity(ready, era, seed));
+    out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
+    let mut rows = vec![verdict_row(ready, wanted, &result)];
+    // If the run stopped early because a condition in the scenario was not met, that condition has already been
+    // printed. Do not print it again in the list of differences from the verdict.
+    let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
+    let mut differing = vec![(era.clone(), lines)];
+    for era in eras_of(arguments, ready).into_iter().filter(|other| other.release != era.release) {
+        let result = match run_trial(ready, era, seed, !ready.scenario().sees.is_empty()) {
+            Ok(result) => result,
+            Err(_) => {
+                out.line("");
+                out.text(&table(&rows, &[1]));
+                let Err(aborted) = run_trial(ready, era, seed, true) else {
+                    unreachable!("a run must behave the same when its events are recorded")
+                };
+                out.line("");
+                return Err(report_abort(arguments, ready, *aborted, out));
+            }
+        };
+        let wanted = demanded(arguments, ready, era);
+        outcome = outcome.max(self::outcome(wanted, &result));
+        rows.push(verdict_row(ready, wanted, &result));
+        differing.push((era.clone(), difference_lines(wanted, &result)));
+    }
+    out.line("");
+    out.text(&table(&rows, &[1, 2]));
+    if let Some(why) = why_not(ready, wanted, &result) {
+        wrapped(&format!("This scenario cannot happen in Kafka {era}. {why}"), PAGE)
+            .iter()
+            .for_each(|line| out.line(line));
+    }
+    for (other, lines) in differing.iter().filter(|(_, lines)| !lines.is_empty()) {
+        out.line(&format!(
+            "\nthe result in Kafka {other} with seed {seed} is not what the scenario file expects:"
+        ));
+        lines.iter().for_each(|line| out.line(&format!("  {line}")));
+        if other.release != era.release {
+            out.line(&format!(
+                "  to see this run: `{command}`",
+                command = again(arguments, ready, other, seed)
+            ));
+        }
+    }
+    if ready.asked.is_none() && arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
+        let table = what_if::text(ready, seed, &result);
+        if !table.is_empty() {
+            out.text(&format!("\n{table}"));
+        }
+    }
+    if arguments.metrics {
+        out.text(&metrics_report::text(&result.world));
+    }
+    out.text(&metrics_report::charts(&result.world));
+    out.line(&format!("\n{}", report::hash_line(ready, &result)));
+    Ok(outcome)
+}
+
+/// Returns the `trial run` command that repeats one run and prints its story.
+pub fn again(arguments: &RunArguments, ready: &ValidScenario, kafka_release: &Era, seed: u64) -> String {
+    let scenario_file = &ready.parsed.source.name;
+    let mut call = format!("trial run {scenario_file} --era {kafka_release}");
+    if seed != seed_of(ready, None) {
+        call += &format!(" --seed {seed}");
+    }
+    for (flag, given) in [("--rule", &arguments.overrides.rule), ("--set", &arguments.settings.set)] {
+        given.iter().for_each(|(name, value)| call += &format!(" {flag} {name}={value}"));
+    }
+    call
+}
+
+/// Handles a simulation that was aborted by an error: prints the events up to the abort, and returns the error.
+fn report_abort(arguments: &RunArguments, ready: &ValidScenario, aborted: Aborted, out: &mut Out) -> Problem {
+    out.line(&identity(ready, &aborted.era, aborted.seed));
+    out.text(&report::story_so_far(ready, &aborted, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
+    Problem::from(Box::new(aborted))
+}
+
+/// The label of a run that matches the verdict in the scenario file.
+const AS_WRITTEN: &str = "as written";
+
+fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
+    let as_written = match (demanded, outcome(demanded, result), ready.verdict(&result.era)) {
+        (Some(_), CommandOutcome::AsExpected, _) => AS_WRITTEN.to_owned(),
+        (Some(_), _, _) => "NOT AS WRITTEN in the scenario file".to_owned(),
+        (None, ..) if !result.missed.is_empty() => ELSEWHERE.to_owned(),
+        (None, _, None) => "the scenario file has no verdict".to_owned(),
+        (None, _, Some(written)) if result.unmet.is_none() && fits(written, &result.verdict) => {
+            "same result as the scenario file expects".to_owned()
+        }
+        (None, _, Some(expected_result)) => format!("the scenario file expects: {expected_result}"),
+    };
+    vec![result.era.to_string(), report::in_full(result), as_written + &steps_without_effect(result)]
+}
+
+/// Returns a ", but …" clause for a run's result, listing the tolerated steps that had no effect. A step is tolerated
+/// if, for example, it has an effect in another Kafka release. The clause is empty if there are no such steps.
+fn steps_without_effect(result: &RunResult) -> String {
+    let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
+    let steps_without_effect = what.join(", ");
+    if what.is_empty() { String::new() } else { format!(", but {steps_without_effect}") }
+}
+
+/// Checks the verdict of every run, without printing the runs' events. Used for many files, and for JSON output.
+fn list(
+    arguments: &RunArguments,
+    all: &[ValidScenario],
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
+    let jobs: Vec<(&ValidScenario, &Era)> = all
+        .iter()
+        .flat_map(|ready| eras_of(arguments, ready).into_iter().map(move |era| (ready, era)))
+        .collect();
+    let mut listing = Listing::default();
+    let mut failed = None;
+    let mut aborted_runs = 0;
+    jobs::in_order_on(
+        arguments.workers.jobs,
+        jobs.len(),
+        |index| {
+            let (ready, era) = jobs[index];
+            let zoom = arguments.zoom.filter(|_| arguments.format == Format::Json);
+            let record = zoom.is_some() || !ready.scenario().sees.is_empty();
+            let result =
+                match run_as_asked(arguments, ready, era, seed_of(ready, arguments.which.seed), record) {
+                    Ok(result) => result,
+                    Err(aborted) => return Err(Box::new((aborted.to_string(), Problem::from(aborted)))),
+                };
+            let written = disks.map_or(Ok(()), |disks| disks.write(ready, era, result.seed, &result.world));
+            written.map_err(|problem| Box::new((problem.what.clone(), problem)))?;
+            let wanted = demanded(arguments, ready, era);
+            Ok(match arguments.format {
+                Format::Json => RunReport {
+                    outcome: self::outcome(wanted, &result),
+                    missed_expectation: !result.missed.is_empty(),
+                    row: Vec::new(),
+                    text: match zoom {
+                        Some(zoom) => report::json_with_story(ready, &result, wanted, zoom),
+                        None => report::json(ready, &result, wanted),
+                    }
+                    .to_string(),
+                },
+                Format::Text => RunReport {
+                    outcome: self::outcome(wanted, &result),
+                    missed_expectation: !result.missed.is_empty(),
+                    row: verdict_row(ready, wanted, &result),
+                    text: difference_lines(wanted, &result)
+                        .iter()
+                        .map(|line| format!("    {line}\n"))
+                        .collect(),
+                },
+            })
+        },
+        |run_report: Result<RunReport, Box<(String, Problem)>>| {
+            let (ready, era) = jobs[listing.runs];
+            let is_last = jobs.get(listing.runs + 1).is_none_or(|(next, _)| !std::ptr::eq(*next, ready));
+            let run_report = run_report.unwrap_or_else(|both| {
+                let (message, problem) = *both;
+                aborted_runs += 1;
+                failed.get_or_insert(problem);
+                RunReport::aborted(arguments, ready, era, &message)
+            });
+            listing.take(arguments, ready, era, run_report, is_last, out);
+            true
+        },
+    );
+    if arguments.format == Format::Text {
+        let Listing { runs, differing, elsewhere: missed_runs, .. } = listing;
+        let is_compared = arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty();
+        let mut end = match differing - aborted_runs {
+            0 if aborted_runs > 0 => Vec::new(),
+            0 if is_compared => vec!["all results are as expected".to_owned()],
+            0 => vec!["no run violated a property".to_owned()],
+            run_count if is_compared => vec![format!("{run_count} DID NOT HAVE THE EXPECTED RESULT")],
+            run_count => {
+                vec![format!("{run_count} VIOLATED A PROPERTY or stopped before the end of the scenario")]
+            }
+        };
+        if missed_runs > 0 {
+            end.push(format!("{missed_runs} DID NOT MEET AN EXPECTATION in a step of the scenario"));
+        }
+        if aborted_runs > 0 {
+            end.push(format!(
+                "{aborted_runs} ABORTED because a step of the scenario could not be carried out"
+            ));
+        }
+        let (scenario_count, outcome_counts) = (all.len(), end.join(", "));
+        out.line(&format!("\n{scenario_count} scenarios, {runs} runs, {outcome_counts}"));
+    }
+    if let Some(problem) = failed {
+        return Err(problem);
+    }
+    Ok(listing.outcome.unwrap_or(CommandOutcome::AsExpected))
+}
+
+/// What `trial run` prints and counts for one run when it checks many scenario files or writes JSON.
+struct RunReport {
+    outcome: CommandOutcome,
+    /// Whether the run continued although a condition that the scenario expects was not met. A run normally stops
+    /// there, but continues if the user overrode the scenario's settings.
+    missed_expectation: bool,
+    row: Vec<String>,
+    text: String,
+}
+
+impl RunReport {
+    /// Creates the entry that `trial run` prints for a simulation that was aborted with the error `message`.
+    fn aborted(arguments: &RunArguments, ready: &ValidScenario, era: &Era, message: &str) -> RunReport {
+        let text = match arguments.format {
+            Format::Json => serde_json::json!({
+                "version": env!("CARGO_PKG_VERSION"),
+                "scenario": ready.parsed.source.name,
+                "era": era.to_string(),
+                "seed": seed_of(ready, arguments.which.seed),
+                "broken_off": message,
+            })
+            .to_string(),
+            Format::Text => format!("    {message}\n"),
+        };
+        let row = vec![era.to_string(), "run aborted".to_owned(), String::new()];
+        RunReport { outcome: CommandOutcome::Differs, missed_expectation: false, row, text }
+    }
+}
+
+/// Prints the results when `trial run` checks many scenario files, one scenario after the other. Kafka releases in
+/// which a scenario has the same result are listed together.
+#[derive(Default)]
+struct Listing {
+    runs: usize,
+    differing: usize,
+    elsewhere: usize,
+    outcome: Option<CommandOutcome>,
+    eras: Vec<(String, String, String)>,
+    details: String,
+}
+
+impl Listing {
+    fn take(
+        &mut self,
+        arguments: &RunArguments,
+        ready: &ValidScenario,
+        era: &Era,
+        run_report: RunReport,
+        is_last: bool,
+        out: &mut Out,
+    ) {
+        self.runs += 1;
+        self.outcome = self.outcome.max(Some(run_report.outcome));
+        let differs = run_report.outcome == CommandOutcome::Differs;
+        self.differing += usize::from(differs);
+        self.elsewhere += usize::from(run_report.missed_expectation);
+        if arguments.format == Format::Json {
+            out.line(&run_report.text);
+            return;
+        }
+        let [era_name, verdict, as_written] =
+            <[String; 3]>::try_from(run_report.row).expect("a row has three cells");
+        let as_written = match as_written.strip_prefix(AS_WRITTEN) {
+            Some(but) => but.trim_start_matches(", ").to_owned(),
+            None => as_written,
+        };
+        self.eras.push((era_name, verdict, as_written));
+        if differs || run_report.missed_expectation {
+            self.details += &format!(
+                "  {}\n{}",
+                identity(ready, era, seed_of(ready, arguments.which.seed)),
+                run_report.text
+            );
+        }
+        if is_last {
+            let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);
+            wrapped(&title, PAGE).iter().for_each(|line| out.line(line));
+            out.text(&table(&report::by_verdict(&self.eras), &[0, 1]));
+            out.text(&std::mem::take(&mut self.details));
+            self.eras.clear();
+        }
+    }
+}

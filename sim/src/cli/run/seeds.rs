@@ -1,0 +1,203 @@
+//! `trial run --seeds A..B`: runs a scenario in every release with every seed.
+//!
+//! The command prints:
+//!
+//! 1. A line for each run that differs from its verdict.
+//! 2. A table of all results.
+//! 3. A table of client statistics. Each has its minimum, median and maximum, and the seed of the worst value.
+
+use super::arguments::RunArguments;
+use super::verdicts::{demanded, difference_lines, eras_of, outcome};
+use crate::cli::disks::Disks;
+use crate::cli::identity::identity;
+use crate::cli::options::Format;
+use crate::cli::out::Out;
+use crate::cli::outcome::CommandOutcome;
+use kafka::era::Era;
+use simulator::observers::trace::layout::{PAGE, table, wrapped};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::range::Range;
+use simulator::scenarios::report;
+use simulator::scenarios::run::run as run_trial;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::jobs;
+use simulator::simulation::figures::{GAINS, RECORDS_READ};
+use std::collections::BTreeSet;
+
+/// A range of seeds that excludes its upper bound.
+type Seeds = std::ops::Range<u64>;
+
+/// The results of one run that `trial run --seeds` keeps for its summary tables.
+struct Summary {
+    outcome: CommandOutcome,
+    verdict: String,
+    hash: u64,
+    events: u64,
+    figures: Vec<(&'static str, u64)>,
+    has_readers: bool,
+    text: Option<String>,
+}
+
+/// The results of running one scenario with many seeds in one Kafka release.
+#[derive(Default)]
+struct Count {
+    verdicts: Vec<(String, u64, u64)>,
+    hashes: BTreeSet<u64>,
+    events: u64,
+    differing: u64,
+    /// The seed and the client statistics of each run.
+    figures: Vec<(u64, Vec<(&'static str, u64)>)>,
+    has_readers: bool,
+}
+
+/// Runs every scenario in each of its releases, with every seed.
+pub fn run(
+    arguments: &RunArguments,
+    all: &[ValidScenario],
+    seeds: Seeds,
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
+    let mut total = CommandOutcome::AsExpected;
+    let mut rows =
+        vec![["  era", "verdict", "runs", "first seed", "hashes", "events"].map(str::to_owned).to_vec()];
+    if arguments.format == Format::Text {
+        out.line(&format!("seeds {}..{}", seeds.start, seeds.end));
+    }
+    let mut ranges = vec![["  era", "figure", "min", "median", "max"].map(str::to_owned).to_vec()];
+    for ready in all {
+        rows.truncate(1);
+        ranges.truncate(1);
+        for era in eras_of(arguments, ready) {
+            let count = one_era(arguments, ready, era, seeds.clone(), disks, out)?;
+            if count.differing > 0 {
+                total = CommandOutcome::Differs;
+            }
+            ranges.extend(count.ranges(era));
+            for (index, (verdict, runs, first)) in count.verdicts.iter().enumerate() {
+                let (hashes, events) = (count.hashes.len().to_string(), count.events.to_string());
+                let only_first = |text: String| if index == 0 { text } else { String::new() };
+                rows.push(vec![
+                    only_first(format!("  {era}")),
+                    verdict.clone(),
+                    runs.to_string(),
+                    first.to_string(),
+                    only_first(hashes),
+                    only_first(events),
+                ]);
+            }
+        }
+        if arguments.format == Format::Text {
+            let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);
+            out.line("");
+            wrapped(&title, PAGE).iter().for_each(|line| out.line(line));
+            out.text(&table(&rows, &[1]));
+            if ranges.len() > 1 {
+                out.line("");
+                out.text(&table(&ranges, &[]));
+                if ranges.iter().any(|row| row[2..].iter().any(|cell| cell.ends_with(')'))) {
+                    out.line(
+                        "The number in brackets is the seed that gave the worst value. Pass it to \
+                         --seed to repeat that run.",
+                    );
+                }
+            }
+        }
+    }
+    Ok(total)
+}
+
+fn one_era(
+    arguments: &RunArguments,
+    ready: &ValidScenario,
+    era: &Era,
+    seeds: Seeds,
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<Count, Problem> {
+    let wanted = demanded(arguments, ready, era);
+    let mut count = Count::default();
+    let mut failed = None;
+    let mut seed = seeds.start;
+    jobs::in_order_on(
+        arguments.workers.jobs,
+        (seeds.end - seeds.start) as usize,
+        |index| {
+            let seed = seeds.start + index as u64;
+            let result = run_trial(ready, era, seed, false).map_err(Problem::from)?;
+            disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
+            let outcome = outcome(wanted, &result);
+            let text = match arguments.format {
+                Format::Json => Some(report::json(ready, &result, wanted).to_string()),
+                Format::Text if outcome == CommandOutcome::Differs => {
+                    let lines: Vec<String> =
+                        difference_lines(wanted, &result).iter().map(|line| format!("\n  {line}")).collect();
+                    let run_result = report::in_full(&result);
+                    let (scenario_release_and_seed, run_hash, differences) =
+                        (identity(ready, era, seed), result.hash, lines.concat());
+                    Some(format!(
+                        "{scenario_release_and_seed}  hash {run_hash:016x}  {run_result}{differences}"
+                    ))
+                }
+                Format::Text => None,
+            };
+            let verdict = report::judged(&result);
+            let figures = report::compared_by(&result);
+            let (hash, events, has_readers) = (result.hash, result.events, result.figures.has_readers);
+            Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text })
+        },
+        |summary: Result<Summary, Problem>| match summary {
+            Ok(summary) => {
+                count.add(&summary, seed);
+                seed += 1;
+                if let Some(text) = &summary.text {
+                    out.line(text);
+                }
+                true
+            }
+            Err(problem) => {
+                failed = Some(problem);
+                false
+            }
+        },
+    );
+    failed.map_or(Ok(count), Err)
+}
+
+impl Count {
+    /// Returns one table row for each client statistic, such as the number of duplicate records. A row has the minimum,
+    /// median and maximum over all seeds. A statistic that is always zero is omitted, but "records read" is kept if the
+    /// scenario has consumers.
+    fn ranges(&self, era: &Era) -> Vec<Vec<String>> {
+        let names =
+            self.figures.first().map_or(Vec::new(), |(_, run)| run.iter().map(|(name, _)| *name).collect());
+        let range = |(place, name): (usize, &'static str)| {
+            let range = Range::of(self.figures.iter().map(|(seed, run)| (*seed, run[place].1)));
+            let Range { least, median, most, seed_of_least, seed_of_most } = range?;
+            let of = |end: u64, seed: u64, is_worst: bool| match is_worst && least != most {
+                true => format!("{end} ({seed})"),
+                false => end.to_string(),
+            };
+            let is_gain = GAINS.contains(&name);
+            let (least_of, most_of) = (of(least, seed_of_least, is_gain), of(most, seed_of_most, !is_gain));
+            let row = [name.to_owned(), least_of, median.to_string(), most_of];
+            (most > 0 || name == RECORDS_READ && self.has_readers)
+                .then(|| [vec![format!("  {era}")], row.to_vec()].concat())
+        };
+        let mut rows: Vec<Vec<String>> = names.into_iter().enumerate().filter_map(range).collect();
+        rows.iter_mut().skip(1).for_each(|row| row[0].clear());
+        rows
+    }
+
+    fn add(&mut self, summary: &Summary, seed: u64) {
+        self.hashes.insert(summary.hash);
+        self.events += summary.events;
+        self.figures.push((seed, summary.figures.clone()));
+        self.has_readers |= summary.has_readers;
+        self.differing += u64::from(summary.outcome == CommandOutcome::Differs);
+        match self.verdicts.iter_mut().find(|(verdict, ..)| *verdict == summary.verdict) {
+            Some((_, runs, _)) => *runs += 1,
+            None => self.verdicts.push((summary.verdict.clone(), 1, seed)),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! `trial run --summary`: prints what producers and consumers experienced and the verdict, without the story.
+
+use super::arguments::RunArguments;
+use super::verdicts::{demanded, difference_lines, eras_of, outcome, why_not};
+use crate::cli::disks::Disks;
+use crate::cli::identity::identity;
+use crate::cli::out::Out;
+use crate::cli::outcome::CommandOutcome;
+use simulator::observers::trace::layout::{page, wrapped};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::report;
+use simulator::scenarios::run::{first_era, run as run_trial, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+
+/// Prints the summary of each scenario in each of its releases.
+pub fn run(
+    arguments: &RunArguments,
+    all: &[ValidScenario],
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<CommandOutcome, Problem> {
+    let mut total = CommandOutcome::AsExpected;
+    let runs =
+        all.iter().flat_map(|ready| eras_of(arguments, ready).into_iter().map(move |era| (ready, era)));
+    for (index, (ready, era)) in runs.enumerate() {
+        let seed = seed_of(ready, arguments.which.seed);
+        let result = run_trial(ready, era, seed, !ready.scenario().sees.is_empty())?;
+        if let Some(disks) = disks.filter(|_| all.len() > 1 || era == first_era(ready)) {
+            disks.write(ready, era, seed, &result.world)?;
+        }
+        out.warnings(&result.warnings());
+        out.line(&format!("{}{}", if index > 0 { "\n" } else { "" }, identity(ready, era, seed)));
+        let wanted = demanded(arguments, ready, era);
+        let mut lines = report::summary(&result);
+        match why_not(ready, wanted, &result) {
+            Some(why) => lines.push(format!("This scenario cannot happen in Kafka {era}. {why}")),
+            None => total = total.max(outcome(wanted, &result)),
+        }
+        // The verdict already names a condition that ended the run.
+        if result.unmet.is_none() {
+            let differences = difference_lines(wanted, &result).into_iter();
+            lines.extend(differences.map(|line| format!("not as the scenario file expects: {line}")));
+        }
+        for line in &lines {
+            out.line(&wrapped(line, page() - 2).join("\n  "));
+        }
+    }
+    Ok(total)
+}

@@ -1,0 +1,61 @@
+//! Decides which releases `trial run` runs, and compares each result with the verdict in the file.
+
+use super::arguments::RunArguments;
+use crate::cli::outcome::CommandOutcome;
+use kafka::era::Era;
+use simulator::scenarios::compare::differences;
+use simulator::scenarios::file::Verdict;
+use simulator::scenarios::run::{RunResult, first_era};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::{eras, report};
+
+/// Returns the Kafka releases in which `trial run` checks the scenario. By default these are all releases that the
+/// scenario file lists. `--era` selects a single release. With `--rule` and no `--era`, only the scenario's default
+/// release is checked.
+pub fn eras_of<'a>(arguments: &RunArguments, ready: &'a ValidScenario) -> Vec<&'a Era> {
+    match &ready.asked {
+        Some(era) => vec![era],
+        None if !arguments.overrides.rule.is_empty() => vec![first_era(ready)],
+        None => ready.eras.iter().collect(),
+    }
+}
+
+/// Returns the result that the scenario file expects in a Kafka release. Returns `None` if the user overrode a rule or
+/// a setting, because the verdict then does not apply.
+pub fn demanded<'a>(arguments: &RunArguments, ready: &'a ValidScenario, era: &Era) -> Option<&'a Verdict> {
+    if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
+        ready.verdict(era)
+    } else {
+        None
+    }
+}
+
+/// Returns the outcome of a run, which determines the exit code.
+pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> CommandOutcome {
+    let differs = match demanded {
+        Some(_) => !differences(demanded, result).is_empty(),
+        None => report::is_broken(result),
+    };
+    if differs { CommandOutcome::Differs } else { CommandOutcome::AsExpected }
+}
+
+/// Returns the reason why a scenario does not work in the Kafka release of this run. The scenario's author gives that
+/// reason in the file's `not_since` field.
+///
+/// Returns `None` unless a step of the run failed and the run has no verdict.
+pub fn why_not<'a>(
+    ready: &'a ValidScenario,
+    demanded: Option<&Verdict>,
+    result: &RunResult,
+) -> Option<&'a str> {
+    let why = eras::why_impossible(&ready.scenario().not_since, &result.era);
+    why.filter(|_| demanded.is_none() && result.unmet.is_some())
+}
+
+/// Returns lines that describe how a run differs from its verdict, or why the run did not complete.
+pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
+    match demanded.is_some() || result.unmet.is_some() {
+        true => differences(demanded, result),
+        false => report::left_the_file_in_words(result),
+    }
+}

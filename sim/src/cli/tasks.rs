@@ -1,0 +1,67 @@
+//! The commands of `trial`, grouped by task.
+
+/// Each task, with the name and a summary of its commands.
+pub(super) const TASKS: &[(&str, &[(&str, &str)])] = &[
+    (
+        "Test your programs",
+        &[
+            ("test", "Test a service or a test suite under random faults"),
+            ("serve", "Serve a simulated cluster to real Kafka clients"),
+        ],
+    ),
+    (
+        "Ask about your cluster",
+        &[
+            ("new", "Create a scenario with your cluster and an incident"),
+            ("report", "Report what incidents and an upgrade cost your clients"),
+            ("sweep", "Compare several values of a setting"),
+            ("perf", "Estimate the throughput, and name the bottleneck"),
+            ("eras", "Compare releases of Kafka"),
+        ],
+    ),
+    (
+        "Learn and teach",
+        &[
+            ("course", "List the built-in stories, or find one for a question"),
+            ("run", "Print the story of a scenario, and check its verdicts"),
+            ("view", "Write a run as a web page, a trace or a diagram"),
+            ("follow", "Trace one record through a run"),
+            ("disk", "List the files on the brokers' disks"),
+        ],
+    ),
+    (
+        "Understand a failure",
+        &[
+            ("why", "Explain what led to a failure, and what would prevent it"),
+            ("replay", "Repeat a failing trial or a recorded session"),
+            ("shrink", "Find a small scenario with the same failure"),
+        ],
+    ),
+    (
+        "Find bugs of Kafka",
+        &[
+            ("explore", "Search with random clusters, workloads and faults"),
+            ("sum", "Combine the parts of a search"),
+            ("museum", "Show the catalogue of bugs that trials find"),
+        ],
+    ),
+    (
+        "Check Trial against real Kafka",
+        &[
+            ("confirm", "Play a scenario on real brokers, and compare the results"),
+            ("compare", "Compare Trial with recordings of real clusters"),
+        ],
+    ),
+    (
+        "Get help",
+        &[
+            ("help", "Show help for a command, or list steps and settings"),
+            ("schema", "Print the JSON Schema of scenario files or system files"),
+            ("completions", "Print a completion script for a shell"),
+        ],
+    ),
+];
+
+pub(super) fn commands() -> impl Iterator<Item = &'static str> {
+    TASKS.iter().flat_map(|(_, commands)| commands.iter().map(|(command, _)| *command))
+}

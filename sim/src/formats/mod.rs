@@ -1,0 +1,8 @@
+//! Reads and writes the formats of other programs: Java properties, YAML, tables, and words for a shell.
+
+pub mod numbers;
+pub mod properties;
+pub mod samples;
+pub mod shell;
+pub mod tables;
+pub mod yaml;

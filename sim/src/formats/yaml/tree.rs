@@ -1,0 +1,92 @@
+//! A YAML document as a tree whose nodes know their lines.
+
+use crate::formats::properties::Place;
+use saphyr_parser::Tag;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// A value in a YAML document.
+#[derive(Clone, Debug)]
+pub struct Yaml {
+    /// The line of the value, or of its key.
+    pub place: Place,
+    /// The position among the entries of its map, in the file.
+    pub rank: usize,
+    /// Whether the value has one of Compose's tags `!override` and `!reset`, so that it is not merged with earlier
+    /// ones.
+    pub replaces: bool,
+    pub value: Value,
+}
+
+#[derive(Clone, Debug)]
+pub enum Value {
+    Null,
+    Text(String),
+    List(Vec<Yaml>),
+    Map(BTreeMap<String, Yaml>),
+}
+
+impl Yaml {
+    /// Returns the value of a key. A key whose value is null counts as missing.
+    pub fn get(&self, key: &str) -> Option<&Yaml> {
+        let Value::Map(entries) = &self.value else { return None };
+        entries.get(key).filter(|value| !value.is_null())
+    }
+
+    /// Follows a path of keys.
+    pub fn at(&self, keys: &[&str]) -> Option<&Yaml> {
+        keys.iter().try_fold(self, |value, key| value.get(key))
+    }
+
+    pub fn is_null(&self) -> bool {
+        matches!(self.value, Value::Null)
+    }
+
+    /// Returns the text of a scalar.
+    pub fn text(&self) -> Option<&str> {
+        if let Value::Text(text) = &self.value { Some(text) } else { None }
+    }
+
+    /// Returns the scalar at a path of keys.
+    pub fn text_at(&self, keys: &[&str]) -> Option<&str> {
+        self.at(keys)?.text()
+    }
+
+    /// Returns the value of a setting. YAML takes a template's `{{ name }}` for a map, which stays a placeholder here.
+    pub fn as_setting(&self) -> String {
+        match &self.value {
+            Value::Null => String::new(),
+            Value::Text(text) => text.clone(),
+            Value::List(items) => items.iter().map(Yaml::as_setting).collect::<Vec<_>>().join(","),
+            Value::Map(_) => "{{ }}".to_owned(),
+        }
+    }
+
+    /// Returns the items of a list. Any other value is its own only item.
+    pub fn items(&self) -> &[Yaml] {
+        if let Value::List(items) = &self.value { items } else { std::slice::from_ref(self) }
+    }
+
+    /// Returns the entries of a map, sorted by key. Any other value has none.
+    pub fn entries(&self) -> impl Iterator<Item = (&str, &Yaml)> {
+        let entries = if let Value::Map(entries) = &self.value { Some(entries) } else { None };
+        entries.into_iter().flatten().map(|(key, value)| (key.as_str(), value))
+    }
+
+    /// Returns about how many bytes the value takes, and how deeply it is nested.
+    pub fn size(&self) -> (usize, usize) {
+        let add = |(bytes, depth): (usize, usize), (key, child): (&str, &Yaml)| {
+            let (own_bytes, own_depth) = child.size();
+            (bytes + key.len() + own_bytes, depth.max(own_depth + 1))
+        };
+        let own = (size_of::<Yaml>() + self.text().map_or(0, str::len), 0);
+        match &self.value {
+            Value::List(items) => items.iter().map(|item| ("", item)).fold(own, add),
+            _ => self.entries().fold(own, add),
+        }
+    }
+}
+
+pub fn replaces(tag: Option<&Cow<'_, Tag>>) -> bool {
+    tag.is_some_and(|tag| tag.handle == "!" && ["override", "reset"].contains(&tag.suffix.as_str()))
+}

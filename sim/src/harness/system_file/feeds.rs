@@ -1,0 +1,105 @@
+//! Reads the entries of `feed`, with their samples.
+
+use super::file::Feed;
+use super::node::Node;
+use crate::formats::samples;
+use crate::harness::plan::system::Script;
+use simulator::base::markers::{LENGTHS, UUID_LENGTH};
+use simulator::base::part_name::PartName;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::verbs::outline::{FedRecords, FeedOutline, LOWEST_RATE};
+use simulator::scenarios::verbs::service::{HIGHEST_RATE, LONGEST_VALUE};
+use simulator::scenarios::words::Table;
+use std::io::Read;
+use std::path::Path;
+
+/// The ids per second of a topic and of a command. Each call of a command costs a process.
+const RATE_OF_TOPIC: f64 = 10.0;
+const RATE_OF_COMMAND: f64 = 2.0;
+
+/// `rate` is that of `--rate`, which replaces the file's. Returns the feed, and its command if it has one.
+pub(super) fn read(
+    name: PartName,
+    feed: &Feed,
+    rate: Option<u32>,
+    node: Node<'_>,
+) -> Result<(FeedOutline, Option<Script>), Problem> {
+    let usual = if feed.run.is_some() { RATE_OF_COMMAND } else { RATE_OF_TOPIC };
+    if feed.rate.is_some_and(|rate| !(LOWEST_RATE..=HIGHEST_RATE.into()).contains(&rate)) {
+        return Err(node
+            .at("rate")
+            .problem(format!("expected {LOWEST_RATE} to {HIGHEST_RATE} ids a second")));
+    }
+    let rate = rate.map(f64::from).or(feed.rate).unwrap_or(usual);
+    if let Some(run) = &feed.run {
+        node.allow("a feed with a command", &["run", "env", "rate"])?;
+        return Ok((FeedOutline { name, rate, records: None }, Some(node.script("run", run, &feed.env)?)));
+    }
+    let mut records = FedRecords {
+        topic: feed.topic.clone().unwrap_or_else(|| name.to_string()),
+        key: feed.key.as_ref().map(|key| key.0.clone()),
+        headers: Table(feed.headers.0.iter().map(|(name, value)| (name.clone(), value.0.clone())).collect()),
+        values: feed.value.clone(),
+        sample: None,
+        id: None,
+    };
+    if let Some(file) = &feed.sample {
+        node.allow("a feed with a sample", &["topic", "key", "headers", "sample", "id", "rate"])?;
+        let id = feed.id.as_ref().map(|id| id.0.as_str());
+        add_sample(&node.path(file), id, &mut records)
+            .map_err(|problem| node.at("sample").locate(problem))?;
+    } else {
+        node.allow("a feed without `sample` and `run`", &["topic", "key", "headers", "value", "rate"])?;
+        if records.values.is_empty() {
+            records.values.push(r#"{"id":"{id}"}"#.to_owned());
+        }
+    }
+    records.check().map_err(|(key, what)| node.at(key).problem(what))?;
+    Ok((FeedOutline { name, rate, records: Some(records) }, None))
+}
+
+/// Returns the text of a sample, unless it is binary. A Protobuf message often begins with the byte of a line feed.
+fn text_of(path: &Path) -> Option<String> {
+    let text = Source::read_as(path, "sample", LONGEST_VALUE as u64).ok()?.text.clone();
+    let is_binary = text.starts_with('\n')
+        || text.contains(|letter: char| letter.is_control() && !"\t\r\n".contains(letter));
+    (!is_binary).then_some(text)
+}
+
+fn bytes_of(path: &Path) -> Result<Vec<u8>, Problem> {
+    let mut bytes = Vec::new();
+    let read = std::fs::File::open(path)
+        .and_then(|file| file.take(LONGEST_VALUE as u64 + 1).read_to_end(&mut bytes));
+    read.map_err(|error| Problem::new(format!("{} cannot be read: {error}", path.display())))?;
+    if bytes.is_empty() || bytes.len() > LONGEST_VALUE {
+        return Err(Problem::new(format!("{} must have 1 to {LONGEST_VALUE} bytes", path.display())));
+    }
+    Ok(bytes)
+}
+
+fn add_sample(path: &Path, id: Option<&str>, records: &mut FedRecords) -> Result<(), Problem> {
+    let bytes = match (text_of(path), id) {
+        (Some(text), None) => {
+            records.values = samples::of_text(&text, path)?;
+            return Ok(());
+        }
+        (Some(text), Some(id)) => {
+            // An editor adds the end of the last line, which is no part of the record.
+            let text = text.replace("\r\n", "\n").trim_end_matches(['\r', '\n']).to_owned();
+            // In a text, an id that is too short for a marker can become longer.
+            if !id.is_empty()
+                && text.contains(id)
+                && (id.len() == UUID_LENGTH || !LENGTHS.contains(&id.len()))
+            {
+                records.values = vec![text.replace(id, "{id}")];
+                return Ok(());
+            }
+            text.into_bytes()
+        }
+        (None, _) => bytes_of(path)?,
+    };
+    records.sample = Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect());
+    records.id = id.map(str::to_owned);
+    Ok(())
+}

@@ -1,0 +1,263 @@
+//! The keys of a system file. Their comments are the descriptions in its JSON Schema.
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::Deserialize;
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use simulator::scenarios::words::Table;
+use std::borrow::Cow;
+use std::fmt;
+use std::marker::PhantomData;
+
+/// A system for `trial test --system`. Each command runs through `sh`, in the directory of this file.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(title = "A system for Trial")]
+pub(super) struct SystemFile {
+    /// The path of this schema, for editors.
+    #[serde(rename = "$schema")]
+    pub _schema: Option<String>,
+    /// Variables for all commands.
+    #[serde(default)]
+    pub env: Environment,
+    /// The servers, set-up commands, stubs and registries, in the order in which they start.
+    #[serde(default)]
+    pub with: Table<TextOr<Companion>>,
+    /// The programs under test, which Trial kills, pauses and restarts.
+    pub services: Table<TextOr<Service>>,
+    /// The input. Each feed writes records to a topic, or runs a command for each id.
+    #[serde(default)]
+    pub feed: Table<Option<Feed>>,
+    /// Commands that print a line for each effect, with its id.
+    #[serde(default)]
+    pub stores: Table<TextOr<Command>>,
+    /// The guarantees, each as `IN:OUT:GUARANTEE`. A name is a feed, a store, a stub, or else a topic.
+    #[serde(default)]
+    pub expect: Vec<String>,
+    /// A command that must succeed at the end. `TRIAL_ACCEPTED` is a file with one accepted id on each line.
+    pub check: Option<TextOr<Command>>,
+    /// Further topics to create.
+    #[serde(default)]
+    pub topics: Vec<String>,
+}
+
+pub(super) type Environment = Table<Scalar>;
+
+/// One of a server (`run` with `port` or `ready`), a set-up command (`run` alone), a `stub` and a `registry`.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Companion {
+    /// The command. A server must stay in the foreground.
+    pub run: Option<String>,
+    /// Variables for `run` and `ready`.
+    #[serde(default)]
+    pub env: Environment,
+    /// The port of a server. Trial waits until it listens, and injects faults there.
+    pub port: Option<u16>,
+    /// A command that succeeds as soon as the server can be used.
+    pub ready: Option<String>,
+    /// If true, faults may kill and restart the server.
+    #[serde(default)]
+    pub killable: bool,
+    /// If true, the set-up command runs once, and each seed gets a copy of `{dir}`.
+    #[serde(default)]
+    pub once: bool,
+    /// The port of an HTTP stub.
+    pub stub: Option<u16>,
+    /// The stub's answer for each route, such as `POST /charges`. Default: `{}` for every request.
+    #[serde(default)]
+    pub answers: Table<TextOr<Answer>>,
+    /// The port of a Schema Registry.
+    pub registry: Option<u16>,
+    /// The file with the first schema of each subject. The schemas get the ids 1, 2 and so on.
+    #[serde(default)]
+    pub schemas: Table<String>,
+}
+
+/// The response of a stub.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Answer {
+    /// Default: 200.
+    pub status: Option<u16>,
+    /// `{id}` stands for the first id in the request.
+    #[serde(default)]
+    pub body: String,
+    /// Further headers.
+    #[serde(default)]
+    pub headers: Table<Scalar>,
+}
+
+/// A program under test.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Service {
+    /// The command of one instance.
+    pub run: String,
+    /// Variables for `run` and `ready`.
+    #[serde(default)]
+    pub env: Environment,
+    /// The number of copies. Default: 1.
+    pub instances: Option<u16>,
+    /// The port on which all copies listen. The feed waits for it, and Trial injects faults there.
+    pub port: Option<u16>,
+    /// A command that must succeed before the feed begins.
+    pub ready: Option<String>,
+}
+
+/// A source of ids. In its templates, `{id}`, `{number}` and `{now}` are replaced.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Feed {
+    /// The ids per second. Default: 10 for a topic, and 2 for a command.
+    pub rate: Option<f64>,
+    /// A command that is run for each id. With exit code 0, the id is accepted.
+    pub run: Option<String>,
+    /// Variables for `run`.
+    #[serde(default)]
+    pub env: Environment,
+    /// Default: the name of the feed.
+    pub topic: Option<String>,
+    /// The template of the keys. With `null`, the records have none.
+    #[serde(default = "only_id")]
+    #[schemars(!default)]
+    pub key: Option<Scalar>,
+    /// The template of the values, or several that are used in turn. Default: `{"id":"{id}"}`.
+    #[serde(default)]
+    #[schemars(schema_with = "one_or_more")]
+    pub value: Vec<String>,
+    /// The template of each header.
+    #[serde(default)]
+    pub headers: Table<Scalar>,
+    /// A file with the value of one real record, or with a template on each line.
+    pub sample: Option<String>,
+    /// The text in `sample` that Trial replaces by an id.
+    pub id: Option<Scalar>,
+}
+
+fn only_id() -> Option<Scalar> {
+    Some(Scalar("{id}".to_owned()))
+}
+
+fn one_or_more(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "type": ["string", "array"], "items": { "type": "string" } })
+}
+
+impl Default for Feed {
+    fn default() -> Feed {
+        Feed {
+            rate: None,
+            run: None,
+            env: Table::default(),
+            topic: None,
+            key: only_id(),
+            value: Vec::new(),
+            headers: Table::default(),
+            sample: None,
+            id: None,
+        }
+    }
+}
+
+/// A command with variables of its own.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Command {
+    /// The command.
+    pub run: String,
+    /// Variables for `run`.
+    #[serde(default)]
+    pub env: Environment,
+}
+
+/// Any plain value, which is taken as it is written.
+#[derive(Clone, Deserialize)]
+pub(super) struct Scalar(pub String);
+
+impl JsonSchema for Scalar {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        "Scalar".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "type": ["string", "number", "boolean"] })
+    }
+}
+
+/// A map, or a text that stands for its main key.
+pub(super) struct TextOr<T>(pub T);
+
+pub(super) trait OfText {
+    fn of_text(text: String) -> Self;
+}
+
+impl OfText for Companion {
+    fn of_text(run: String) -> Companion {
+        Companion { run: Some(run), ..Companion::default() }
+    }
+}
+
+impl OfText for Answer {
+    fn of_text(body: String) -> Answer {
+        Answer { body, ..Answer::default() }
+    }
+}
+
+impl OfText for Service {
+    fn of_text(run: String) -> Service {
+        Service { run, ..Service::default() }
+    }
+}
+
+impl OfText for Command {
+    fn of_text(run: String) -> Command {
+        Command { run, ..Command::default() }
+    }
+}
+
+struct TextOrMap<T>(PhantomData<T>);
+
+impl<'de, T: OfText + Deserialize<'de>> Visitor<'de> for TextOrMap<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a text or a map")
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
+        Ok(T::of_text(text.to_owned()))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<T, A::Error> {
+        T::deserialize(MapAccessDeserializer::new(map))
+    }
+}
+
+impl<'de, T: OfText + Deserialize<'de>> Deserialize<'de> for TextOr<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<TextOr<T>, D::Error> {
+        deserializer.deserialize_any(TextOrMap(PhantomData)).map(TextOr)
+    }
+}
+
+impl<T: JsonSchema> JsonSchema for TextOr<T> {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        format!("TextOr{}", T::schema_name()).into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [{ "type": "string" }, generator.subschema_for::<T>()] })
+    }
+}
+
+/// Returns the JSON Schema of system files.
+pub fn schema() -> String {
+    serde_json::to_string_pretty(&schemars::schema_for!(SystemFile)).expect("a schema is JSON") + "\n"
+}

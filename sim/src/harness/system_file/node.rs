@@ -1,0 +1,99 @@
+//! A place in a system file, with the checks that entries of all kinds need.
+
+use super::file::Environment;
+use crate::formats::yaml::tree::Yaml;
+use crate::harness::plan::system::Script;
+use simulator::base::part_name::PartName;
+use simulator::scenarios::problem::Problem;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+/// The most bytes of a command or a variable. Linux takes no longer argument.
+const LONGEST_TEXT: usize = 100_000;
+
+#[derive(Copy, Clone)]
+pub(super) struct Node<'a> {
+    pub yaml: &'a Yaml,
+    /// The directory of the file, as the user has named it.
+    pub directory: &'a Path,
+    /// The variables of all commands.
+    pub environment: &'a [(String, String)],
+}
+
+impl<'a> Node<'a> {
+    /// Returns the value of a key. For a key that is not written, that is the map itself.
+    pub fn at(self, key: &str) -> Node<'a> {
+        let own = self.yaml.entries().find(|(name, _)| *name == key);
+        Node { yaml: own.map_or(self.yaml, |(_, value)| value), ..self }
+    }
+
+    pub fn item(self, index: usize) -> Node<'a> {
+        Node { yaml: &self.yaml.items()[index], ..self }
+    }
+
+    pub fn problem(self, what: impl Display) -> Problem {
+        self.yaml.place.problem(what)
+    }
+
+    /// Adds the line to a problem with a file that this value names.
+    pub fn locate(self, mut problem: Problem) -> Problem {
+        problem.what = format!("{}: {}", self.yaml.place, problem.what);
+        problem
+    }
+
+    /// Returns the name of this entry, which is its key.
+    pub fn name(self, key: &str) -> Result<PartName, Problem> {
+        key.parse().map_err(|what| self.problem(what))
+    }
+
+    pub fn path(self, relative: &str) -> PathBuf {
+        self.directory.join(relative)
+    }
+
+    /// Refuses the keys that an entry of some kind does not have, such as `a stub`.
+    pub fn allow(self, kind: &str, keys: &[&str]) -> Result<(), Problem> {
+        let Some((key, value)) = self.yaml.entries().find(|(key, _)| !keys.contains(key)) else {
+            return Ok(());
+        };
+        Err(value
+            .place
+            .problem(format!("{kind} has no `{key}`"))
+            .help(format!("its keys are {}", keys.join(", "))))
+    }
+
+    pub fn port(self, key: &str, port: u16) -> Result<u16, Problem> {
+        if port == 0 { Err(self.at(key).problem("expected a port from 1 to 65535")) } else { Ok(port) }
+    }
+
+    /// Returns the variables of all commands, followed by those under this entry's key `env`.
+    pub fn variables(self, own: &Environment) -> Result<Vec<(String, String)>, Problem> {
+        let mut all = self.environment.to_vec();
+        for (name, value) in &own.0 {
+            let node = self.at("env").at(name);
+            if name.is_empty() || name.contains(['=', '\0']) {
+                return Err(node.problem("the name of a variable cannot be empty, or contain `=`"));
+            }
+            node.check_text(&value.0)?;
+            all.push((name.clone(), value.0.clone()));
+        }
+        Ok(all)
+    }
+
+    fn check_text(self, text: &str) -> Result<(), Problem> {
+        if text.contains('\0') || text.len() > LONGEST_TEXT {
+            return Err(
+                self.problem(format!("expected a text of at most {LONGEST_TEXT} bytes, without a zero byte"))
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the command `text`, which this entry has under `key`.
+    pub fn script(self, key: &str, text: &str, own: &Environment) -> Result<Script, Problem> {
+        if text.trim().is_empty() {
+            return Err(self.at(key).problem("the command is empty"));
+        }
+        self.at(key).check_text(text)?;
+        Ok(Script::Shell { text: text.to_owned(), environment: self.variables(own)? })
+    }
+}

@@ -1,0 +1,261 @@
+//! Reads a system file into its outline and its commands, and checks that its parts fit together.
+
+use super::file::{SystemFile, TextOr};
+use super::node::Node;
+use super::{feeds, with};
+use crate::formats::properties::Place;
+use crate::formats::yaml::{self, Repeated};
+use crate::gateway::is_virtual_port_of_cluster;
+use crate::gateway::system::Served;
+use crate::harness::plan::system::{Companion, Daemon, Service, System};
+use simulator::base::part_name::PartName;
+use simulator::scenarios::problem::{Problem, near};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
+use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
+use simulator::simulation::instances::MOST_INSTANCES;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The largest system file, in bytes.
+const LARGEST: u64 = 1 << 20;
+
+const QUOTES: &str = "indent with spaces. Within `{ }` or `[ ]`, a text with a comma or a placeholder such as {dir} needs quotes";
+
+pub struct ReadSystem {
+    pub system: System,
+    pub outline: Outline,
+    pub expect: Vec<Expectation>,
+    /// The line that declares each port, and the name of what has it.
+    ports: BTreeMap<u16, (Place, PartName)>,
+}
+
+/// `rate` is that of `--rate`.
+///
+/// # Errors
+/// The first mistake in the file or in one that it names, with its line.
+pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
+    let source = Source::read_as(path, "system", LARGEST)?;
+    let documents = yaml::parse(&source, Repeated::Refused).map_err(|problem| {
+        let is_of_syntax = problem.what.contains("not valid YAML");
+        if is_of_syntax { problem.help(QUOTES) } else { problem }
+    })?;
+    let root = match &documents[..] {
+        [root] => root,
+        [] => {
+            return Err(
+                Problem::new(format!("{} is empty", source.name)).help("a system has at least `services`")
+            );
+        }
+        [_, second, ..] => return Err(second.place.problem("a system file has only one YAML document")),
+    };
+    let file: SystemFile = root.read()?;
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let node = Node { yaml: root, directory, environment: &[] };
+    let environment = node.variables(&file.env)?;
+    let node = Node { environment: &environment, ..node };
+    let counts = [
+        ("with", file.with.0.len()),
+        ("services", file.services.0.len()),
+        ("feed", file.feed.0.len()),
+        ("stores", file.stores.0.len()),
+        ("expect", file.expect.len()),
+    ];
+    if let Some((key, _)) = counts.into_iter().find(|(_, count)| *count > MOST_PARTS) {
+        return Err(node.at(key).problem(format!("`{key}` has more than {MOST_PARTS} entries")));
+    }
+    let absolute = std::path::absolute(directory.join(".")).map_err(|error| node.problem(error))?;
+    let mut read = ReadSystem {
+        system: System { directory: Some(absolute.components().collect()), ..System::default() },
+        outline: Outline::default(),
+        expect: Vec::new(),
+        ports: BTreeMap::new(),
+    };
+    read.add_companions(&file, node.at("with"))?;
+    read.add_services(&file, node.at("services"))?;
+    read.add_datasets(&file, rate, node)?;
+    read.add_judgements(&file, node)?;
+    Ok(read)
+}
+
+impl ReadSystem {
+    fn declare(&mut self, name: PartName, port: u16, node: Node<'_>) -> Result<(), Problem> {
+        match self.ports.insert(port, (node.yaml.place.clone(), name)) {
+            Some((_, other)) => Err(node.problem(format!("the port {port} is already that of `{other}`"))),
+            None => Ok(()),
+        }
+    }
+
+    fn add_companions(&mut self, file: &SystemFile, all: Node<'_>) -> Result<(), Problem> {
+        for (key, TextOr(entry)) in &file.with.0 {
+            let node = all.at(key);
+            let name = node.name(key)?;
+            let companion = with::read(entry, node)?;
+            let mut earlier = self.system.with.iter();
+            if entry.once
+                && let Some((other, _)) =
+                    earlier.find(|(_, other)| matches!(other, Companion::SetUp { is_once: false, .. }))
+            {
+                let problem = node
+                    .at("once")
+                    .problem(format!("`{name}` cannot run once, because `{other}` precedes it in each seed"));
+                return Err(problem.help(format!("give `{other}` `once: true` too, or move it down")));
+            }
+            if let Some(port) = entry.port.or(entry.stub).or(entry.registry) {
+                self.declare(name, port, node)?;
+                let stub = matches!(companion, Companion::Served { served: Served::Stub(_), .. });
+                self.outline.servers.push(ServerOutline { name, killable: entry.killable, stub });
+            }
+            self.system.with.push((name, companion));
+        }
+        Ok(())
+    }
+
+    fn add_services(&mut self, file: &SystemFile, all: Node<'_>) -> Result<(), Problem> {
+        if file.services.is_empty() {
+            return Err(all.problem("a system needs at least one service"));
+        }
+        for (key, TextOr(entry)) in &file.services.0 {
+            let node = all.at(key);
+            let name = node.name(key)?;
+            if self.system.with.iter().any(|(other, _)| *other == name) {
+                return Err(node.problem(format!("`{name}` is already the name of an entry of `with`")));
+            }
+            let instances = entry.instances.unwrap_or(1);
+            if instances == 0
+                || self.outline.instances().len() + usize::from(instances) > MOST_INSTANCES.into()
+            {
+                let what = format!(
+                    "expected at least 1 instance, and at most {MOST_INSTANCES} in all services together"
+                );
+                return Err(node.at("instances").problem(what));
+            }
+            if let Some(port) = entry.port {
+                self.declare(name, node.port("port", port)?, node.at("port"))?;
+            }
+            let daemon = Daemon {
+                script: node.script("run", &entry.run, &entry.env)?,
+                port: entry.port,
+                ready: entry
+                    .ready
+                    .as_ref()
+                    .map(|ready| node.script("ready", ready, &entry.env))
+                    .transpose()?,
+            };
+            self.outline.services.push(ServiceOutline { name, instances, listens: entry.port.is_some() });
+            self.system.services.push(Service { name: Some(name), daemon });
+        }
+        Ok(())
+    }
+
+    /// Returns the name of a feed or a store, unless `expect` could not tell it from another.
+    fn dataset_name(&self, key: &str, node: Node<'_>) -> Result<PartName, Problem> {
+        if self.outline.datasets().iter().any(|other| other.name() == key) {
+            return Err(node.problem(format!("`{key}` is already the name of a feed or a stub")));
+        }
+        topic_named(key).map_err(|what| node.problem(what)).and(node.name(key))
+    }
+
+    fn add_datasets(&mut self, file: &SystemFile, rate: Option<u32>, root: Node<'_>) -> Result<(), Problem> {
+        for (key, entry) in &file.feed.0 {
+            let node = root.at("feed").at(key);
+            let name = self.dataset_name(key, node)?;
+            let (feed, script) =
+                feeds::read(name, entry.as_ref().unwrap_or(&Default::default()), rate, node)?;
+            self.outline.feeds.push(feed);
+            self.system.feeds.extend(script.map(|script| (name, script)));
+        }
+        for (key, TextOr(entry)) in &file.stores.0 {
+            let node = root.at("stores").at(key);
+            let name = self.dataset_name(key, node)?;
+            self.outline.stores.push(name);
+            self.system.stores.push((name, node.script("run", &entry.run, &entry.env)?));
+        }
+        for (index, name) in file.topics.iter().enumerate() {
+            topic_named(name).map_err(|what| root.at("topics").item(index).problem(what))?;
+            self.outline.topics.push(name.clone());
+        }
+        Ok(())
+    }
+
+    fn add_judgements(&mut self, file: &SystemFile, root: Node<'_>) -> Result<(), Problem> {
+        for (index, text) in file.expect.iter().enumerate() {
+            let node = root.at("expect").item(index);
+            let expectation: Expectation = text.parse().map_err(|what| node.problem(what))?;
+            // A misspelt store would be an empty topic, for which `never` holds.
+            let outputs = self.outline.resolve(expectation.clone()).outputs;
+            if expectation.guarantee == Guarantee::Never
+                && let Some((name, store)) =
+                    outputs.into_iter().find_map(|output| Some((output, self.store_like(output)?)))
+            {
+                let help = format!("did you mean `{store}`? If it is a topic, add it to `topics`");
+                return Err(node.problem(format!("there is no store `{name}`")).help(help));
+            }
+            self.expect.push(expectation);
+        }
+        if let Some(TextOr(check)) = &file.check {
+            self.system.check = Some(root.at("check").script("run", &check.run, &check.env)?);
+            self.outline.checked = true;
+        }
+        Ok(())
+    }
+
+    /// Returns the store or stub whose name is similar to that of a topic which only `expect` names.
+    fn store_like(&self, dataset: Dataset) -> Option<&'static str> {
+        let Dataset::Topic(topic) = dataset else { return None };
+        let stores = self.outline.datasets().into_iter().filter(|own| matches!(own, Dataset::Store(_)));
+        near(topic.name(), stores.map(Dataset::name))
+            .filter(|_| self.outline.topics.iter().all(|own| own != topic.name()))
+    }
+
+    /// # Errors
+    /// If the system has a port that the cluster has in virtual time.
+    pub fn check_virtual_ports(&self, brokers: usize) -> Result<(), Problem> {
+        let Some((port, (place, _))) =
+            self.ports.iter().find(|(port, _)| is_virtual_port_of_cluster(**port, brokers))
+        else {
+            return Ok(());
+        };
+        Err(place
+            .problem(format!("the port {port} is one of the cluster's"))
+            .help("choose another; Trial provides Kafka itself"))
+    }
+
+    /// Returns what may be a mistake in the names of `expect`.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let own = self.outline.datasets();
+        let expectations: Vec<Expectation> =
+            self.expect.iter().map(|one| self.outline.resolve(one.clone())).collect();
+        let used: Vec<Dataset> = expectations.iter().flat_map(Expectation::datasets).collect();
+        let unused: Vec<&str> =
+            own.iter().filter(|dataset| !used.contains(dataset)).map(|dataset| dataset.name()).collect();
+        let outputs = expectations.iter().flat_map(|expectation| &expectation.outputs);
+        let written: Vec<&str> = own.iter().chain(outputs).map(|dataset| dataset.name()).collect();
+        for name in
+            used.iter().filter(|dataset| matches!(dataset, Dataset::Topic(_))).map(|topic| topic.name())
+        {
+            if self.outline.topics.iter().any(|topic| topic == name) {
+                continue;
+            }
+            // An input that nothing is known to write may also be a misspelling of a name that is in use.
+            let is_written = written.contains(&name);
+            let candidates = if is_written { &unused } else { &written };
+            if self.system.with.iter().any(|(server, _)| server.text() == name) {
+                warnings.push(format!(
+                    "warning: `{name}` in `expect` is taken for a topic; to see a server's data, add a store"
+                ));
+            } else if let Some(similar) = near(name, candidates.iter().copied()) {
+                warnings.push(format!(
+                    "warning: `{name}` in `expect` is taken for a topic; did you mean `{similar}`?"
+                ));
+            }
+        }
+        for store in self.outline.stores.iter().filter(|store| unused.contains(&store.text())) {
+            warnings
+                .push(format!("warning: the store `{store}` is not judged, because no expectation names it"));
+        }
+        warnings.dedup();
+        warnings
+    }
+}

@@ -1,0 +1,155 @@
+//! Runs incidents in parallel: each with every seed, and aimed at every role. The results do not depend on the number
+//! of threads.
+
+use super::aims::{Roles, Target};
+use super::costs::Cost;
+use super::incidents::StandardIncident;
+use super::subject::Subject;
+use simulator::search::jobs::{Jobs, in_parallel};
+use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+
+/// One run of an incident.
+#[derive(Clone, Debug)]
+pub struct Run {
+    pub incident: StandardIncident,
+    pub seed: u64,
+    pub target: Target,
+    pub cost: Cost,
+}
+
+impl Run {
+    /// Runs an incident. Returns the reason if it does not apply to the cluster.
+    pub fn of(
+        incident: StandardIncident,
+        subject: &Subject,
+        target: Target,
+        seed: u64,
+    ) -> Result<Run, String> {
+        let cost = Cost::of_run(&incident.scenario(subject, &target)?, seed);
+        Ok(Run { incident, seed, target, cost })
+    }
+
+    /// Returns what the same incident, seed and aim cost another cluster, or `None` if they do not apply to it. `roles`
+    /// are those of the other cluster with this seed.
+    pub fn cost_for(&self, other: &Subject, roles: &Roles) -> Option<Cost> {
+        let is_same = |target: &Target| self.target.aims.first().is_none_or(|aim| target.aims.contains(aim));
+        let target = roles.targets(self.incident, other).into_iter().find(is_same)?;
+        Some(Run::of(self.incident, other, target, self.seed).ok()?.cost)
+    }
+}
+
+/// The runs of one incident.
+#[derive(Clone, Debug)]
+pub struct Runs {
+    /// The worst of each figure over all runs.
+    pub worst: Cost,
+    pub all: Vec<Run>,
+}
+
+impl Runs {
+    pub fn of(all: Vec<Run>) -> Runs {
+        let mut runs = Runs { worst: Cost::default(), all };
+        let mut worst = runs.most_harmful().cost.clone();
+        runs.all.iter().for_each(|run| worst.add(&run.cost));
+        runs.worst = worst;
+        runs
+    }
+
+    /// Returns the first of the most harmful runs.
+    pub fn most_harmful(&self) -> &Run {
+        self.all.iter().rev().max_by_key(|run| run.cost.harm()).expect("an incident has a run")
+    }
+}
+
+/// One incident, with its runs or with the reason why it does not apply.
+#[derive(Clone, Debug)]
+pub struct Row {
+    pub incident: StandardIncident,
+    pub runs: Result<Runs, String>,
+}
+
+/// Returns the incidents that ran, each with its worst figures.
+pub(super) fn measured(rows: &[Row]) -> impl Iterator<Item = (StandardIncident, &Cost)> + Clone {
+    rows.iter().filter_map(|row| Some((row.incident, &row.runs.as_ref().ok()?.worst)))
+}
+
+/// Returns the worst figures of an incident, if it ran.
+pub(super) fn worst_of(rows: &[Row], incident: StandardIncident) -> Option<&Cost> {
+    measured(rows).find(|(it, _)| *it == incident).map(|(_, cost)| cost)
+}
+
+/// Returns the runs of all incidents.
+pub fn all_runs(rows: &[Row]) -> impl DoubleEndedIterator<Item = &Run> {
+    rows.iter().flat_map(|row| &row.runs).flat_map(|runs| &runs.all)
+}
+
+/// The seeds of a report, and the number of threads that run them.
+pub struct RunOptions {
+    pub seeds: Range<u64>,
+    pub threads: Option<usize>,
+}
+
+impl RunOptions {
+    /// Calls `job` for each item in parallel, and passes the results to `take` in the order of the items, until it
+    /// returns false. The progress bar shows `what`.
+    pub fn each<I: Sync, T: Send>(
+        &self,
+        items: &[I],
+        what: &str,
+        job: impl Fn(&I) -> T + Sync,
+        mut take: impl FnMut(T) -> bool,
+    ) {
+        let stop = AtomicBool::new(false);
+        let jobs = Jobs { count: items.len(), threads: self.threads, at_most: None, stop: &stop };
+        in_parallel(
+            &jobs,
+            |index| job(&items[index]),
+            |result, bar| {
+                bar.set_message(what.to_owned());
+                take(result)
+            },
+        );
+    }
+
+    /// Calls `job` for each item in parallel, and returns all results.
+    pub fn map<I: Sync, T: Send>(&self, items: &[I], what: &str, job: impl Fn(&I) -> T + Sync) -> Vec<T> {
+        let mut results = Vec::new();
+        self.each(items, what, job, |result| {
+            results.push(result);
+            true
+        });
+        results
+    }
+
+    /// Runs each incident with each seed and each of its targets.
+    pub fn rows(&self, subject: &Subject, incidents: &[StandardIncident], what: &str) -> Vec<Row> {
+        let seeds = Vec::from_iter(self.seeds.clone());
+        let needs_roles = incidents.iter().any(|incident| incident.is_aimed());
+        let roles = self.map(&seeds, what, |seed| {
+            if needs_roles { Roles::of(subject, *seed) } else { Ok(Roles::default()) }
+        });
+        let mut planned = Vec::new();
+        for incident in incidents {
+            for (seed, roles) in seeds.iter().zip(&roles) {
+                let targets =
+                    roles.as_ref().map_err(String::clone).and_then(|roles| incident.targets(subject, roles));
+                match targets {
+                    Ok(targets) => {
+                        planned.extend(targets.into_iter().map(|target| (*incident, *seed, Ok(target))))
+                    }
+                    Err(why) => planned.push((*incident, *seed, Err(why))),
+                }
+            }
+        }
+        let runs = self.map(&planned, what, |(incident, seed, target)| {
+            Run::of(*incident, subject, target.clone()?, *seed)
+        });
+        let row = |incident: &StandardIncident| {
+            let own = planned.iter().zip(&runs).filter(|((it, ..), _)| it == incident);
+            let all: Result<Vec<Run>, String> = own.map(|(_, run)| run.clone()).collect();
+            Row { incident: *incident, runs: all.map(Runs::of) }
+        };
+        incidents.iter().map(row).collect()
+    }
+}
