@@ -31,6 +31,10 @@
 #[cfg(feature = "cli")]
 mod formats;
 
+mod scenarios;
+
+mod search;
+
 mod analysis;
 
 #[cfg(feature = "cli")]

@@ -9,10 +9,10 @@ use crate::analysis::recording::group_cases::GroupCase;
 use crate::analysis::recording::log_cases::CaseFile;
 use crate::analysis::recording::report;
 use crate::analysis::recording::share_cases::ShareCase;
+use crate::search::jobs;
 use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
-use simulator::search::jobs;
 use std::path::PathBuf;
 use std::sync::Arc;
 

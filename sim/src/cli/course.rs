@@ -3,12 +3,12 @@
 use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
+use crate::scenarios::output::course::{FIRST, about, chapter_names, introductions, is_lesson};
+use crate::scenarios::output::find::{Answer, Story, answers};
 use clap::Args;
 use serde_json::json;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
 use simulator::scenarios::builtin;
-use simulator::scenarios::course::{FIRST, about, chapter_names, introductions, is_lesson};
-use simulator::scenarios::find::{Answer, Story, answers};
 use simulator::scenarios::problem::Problem;
 use std::path::Path;
 

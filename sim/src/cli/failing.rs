@@ -3,13 +3,14 @@
 use super::options::{Overrides, Which};
 use super::out::Out;
 use super::replay_line::from_line;
+use crate::scenarios::text::parse;
+use crate::search::explore::line_reading;
 use clap::Args;
+use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{first_era, seed_of};
-use simulator::scenarios::{eras, parse};
-use simulator::search::explore::line;
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 use std::path::Path;
 
 /// The arguments that select a failing scenario and one of its failures.
@@ -49,14 +50,14 @@ impl Failing {
 pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
     let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property, .. } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;
-    let ready = if line::is_line(what) {
+    let ready = if line_reading::is_line(what) {
         if era.is_some() || seed.is_some() || !rule.is_empty() {
             return Err(Problem::new(
                 "--era, --seed and --rule cannot be used when the failing run is given as `era=… seed=…` arguments",
             )
             .help("replace --era, --seed and --rule with arguments, as in era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
-        let asked = line::read(what)?;
+        let asked = line_reading::read(what)?;
         if let (None, [name, ..]) = (&failure, &asked.question.properties[..]) {
             failure = Some(Failure::named(name)?);
         }
@@ -70,5 +71,5 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
     out.warnings(&ready.warnings());
     let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
     case.rules = rule.clone();
-    Ok((case, failure, simulator::search::shrink::executed_steps(ready.scenario())))
+    Ok((case, failure, simulator::scenarios::file::executed_steps(ready.scenario())))
 }

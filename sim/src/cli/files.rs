@@ -1,11 +1,12 @@
 //! Finds and reads the files that the arguments of a command name.
 
 use super::new::SCHEMA;
+use crate::scenarios::text::parse;
 use kafka::era::Era;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{builtin, eras, parse};
+use simulator::scenarios::{builtin, eras};
 use std::path::{Path, PathBuf};
 
 /// Reads and validates all files, including those in directories.

@@ -108,7 +108,7 @@ pub fn main() -> ExitCode {
             out.text(&if *system {
                 crate::harness::system_file::schema()
             } else {
-                simulator::scenarios::file::schema()
+                crate::scenarios::text::schema::schema()
             });
             Ok(CommandOutcome::AsExpected)
         }

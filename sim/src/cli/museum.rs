@@ -5,24 +5,25 @@ use super::interrupt;
 use super::options::{Workers, trials, wall_time};
 use super::out::Out;
 use super::outcome::CommandOutcome;
+use crate::search::catalogue::category::BugCategory;
+use crate::search::catalogue::fingerprint::fingerprint;
+use crate::search::catalogue::flaws::{FLAWS, Flaw};
+use crate::search::catalogue::planted::{category_of, found_by, mutations};
+use crate::search::catalogue::results_file::{Catch, Mutation, ResultsFile, Shrunk};
+use crate::search::catalogue::table::Museum;
+use crate::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
+use crate::search::explore::found::is_stream;
+use crate::search::jobs::{Jobs, Meter, in_parallel, timed};
+use crate::search::processors::Processors;
+use crate::search::shrink::{Order, shrink};
 use clap::{Args, ValueEnum};
 use kafka::era::{Era, Release};
+use simulator::scenarios::file::executed_steps;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::{builtin, eras};
-use simulator::search::catalogue::category::BugCategory;
-use simulator::search::catalogue::fingerprint::fingerprint;
-use simulator::search::catalogue::flaws::{FLAWS, Flaw};
-use simulator::search::catalogue::planted::{category_of, found_by, mutations};
-use simulator::search::catalogue::results_file::{Catch, Mutation, ResultsFile, Shrunk};
-use simulator::search::catalogue::table::Museum;
-use simulator::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
-use simulator::search::explore::found::is_stream;
-use simulator::search::jobs::{Jobs, Meter, in_parallel, timed};
-use simulator::search::processors::Processors;
-use simulator::search::shrink::{Order, executed_steps, shrink};
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
-use simulator::search::why::fixing_changes::FixingChanges;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
+use simulator::search::causes::fixing_changes::FixingChanges;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -414,7 +415,7 @@ impl Session<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on = |progress: &simulator::search::shrink::Progress| {
+            let mut go_on = |progress: &crate::search::shrink::Progress| {
                 meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
             };
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };

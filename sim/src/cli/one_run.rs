@@ -3,12 +3,12 @@
 use super::files::read_all;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
+use crate::scenarios::output::report::hash_line;
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};
 use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report::hash_line;
 use simulator::scenarios::run::{RunResult, first_era, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use std::path::PathBuf;

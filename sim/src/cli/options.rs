@@ -1,14 +1,14 @@
 //! Options that several commands share, and the parsers of all option values.
 
 use crate::formats::numbers::whole;
+use crate::search::explore::line_reading;
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Args, ValueEnum};
 use kafka::rules::{Rules, plain_name};
 use simulator::scenarios::eras::{can_run, read_override as rule};
 pub use simulator::scenarios::given::read as setting;
 use simulator::scenarios::words::Span;
-use simulator::search::explore::line;
-use simulator::search::explore::parts::Part;
+use simulator::search::explore::part::Part;
 use std::ffi::OsStr;
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -188,7 +188,7 @@ pub fn settings(text: &str) -> Result<(String, Vec<String>), String> {
 }
 
 pub fn seed(text: &str) -> Result<u64, String> {
-    line::read_seed(text).map_err(|problem| problem.help.join(", "))
+    line_reading::read_seed(text).map_err(|problem| problem.help.join(", "))
 }
 
 pub fn time(text: &str) -> Result<Duration, String> {

@@ -2,11 +2,11 @@
 //! failure is.
 
 use super::name::in_commands;
+use crate::search::explore::found::is_stream;
 use clap::ValueEnum;
 use simulator::observers::trace::layout::harmless_page;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::found::is_stream;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::{Arc, Mutex};

@@ -13,6 +13,9 @@ use super::session::{Session, only_for_sessions, record_every_event};
 use crate::harness::checks::SessionVerdict;
 use crate::harness::simulated::Snapshot;
 use crate::harness::simulated::file::Ending;
+use crate::scenarios::output::report;
+use crate::scenarios::text::parse;
+use crate::search::explore::line_reading;
 use clap::Args;
 use serde_json::json;
 use simulator::observers::checkers::Violation;
@@ -21,8 +24,6 @@ use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{RunResult, first_era, run_watched, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{parse, report};
-use simulator::search::explore::line;
 use simulator::search::explore::trial::check_properties;
 use simulator::simulation::World;
 use std::path::{Path, PathBuf};
@@ -100,8 +101,8 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
     }
     check_properties(&arguments.property)?;
     let mut properties = arguments.property.clone();
-    let (validated, expected, recorded) = if line::is_line(&arguments.what) {
-        let mut asked = line::read(&arguments.what)?;
+    let (validated, expected, recorded) = if line_reading::is_line(&arguments.what) {
+        let mut asked = line_reading::read(&arguments.what)?;
         let recorded = Recorded::of_line(&asked, &arguments.what);
         properties.append(&mut asked.question.properties);
         let (validated, expected) = from_line(&asked)?;

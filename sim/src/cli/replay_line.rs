@@ -1,8 +1,8 @@
 //! Generates the scenario that a replay line stands for.
 
+use crate::search::explore::line_reading::Asked;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::line::Asked;
 use simulator::search::explore::plan;
 use simulator::search::explore::trial::realise_to_its_end;
 use simulator::simulation::World;

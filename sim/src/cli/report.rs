@@ -12,13 +12,13 @@ use crate::report::input::{Input, ReportRequest, read};
 use crate::report::replay::run_to_replay;
 use crate::report::runs::RunOptions;
 use crate::report::{json, markdown, overrides, subject};
+use crate::scenarios::output::report::story;
+use crate::search::explore::found::write_whole;
 use clap::{Args, ValueEnum};
 use simulator::observers::trace::Zoom;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report::story;
 use simulator::scenarios::run::{Budget, first_era, run_within};
 use simulator::scenarios::write;
-use simulator::search::explore::found::write_whole;
 use std::ops::Range;
 use std::path::PathBuf;
 

@@ -6,14 +6,15 @@
 
 use super::out::Out;
 use crate::formats::shell::quoted;
+use crate::search::explore::line_reading;
+use crate::search::explore::line_reading::Asked;
+use crate::search::jobs;
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{RunResult, first_era, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::line::{self, Asked};
 use simulator::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
-use simulator::search::jobs;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 
@@ -34,7 +35,7 @@ impl Recorded {
     /// explore` prints arguments that include `fails=` (the violated property) or `plan=` (the scenario's hash).
     /// Returns `None` if both are absent, because no failure is expected then.
     pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
-        match line::recorded_failure(words) {
+        match line_reading::recorded_failure(words) {
             Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
             None => asked.plan.map(|_| Recorded { properties: asked.question.properties.clone() }),
         }

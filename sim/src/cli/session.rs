@@ -18,8 +18,8 @@ use serde_json::json;
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::observers::trace::recorder::Recorder;
 use simulator::scenarios::problem::Problem;
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 use simulator::simulation::World;
 use std::path::{Path, PathBuf};
 

@@ -10,18 +10,17 @@ use crate::harness::simulated;
 use crate::harness::simulated::failure::SessionFailure;
 use crate::harness::simulated::journal::Journal;
 use crate::harness::simulated::shrink::Part;
+use crate::search::explore::found::{is_stream, link_target, write_whole};
+use crate::search::jobs::{Meter, Watch};
+use crate::search::processors::Processors;
+use crate::search::shrink::{Order, shrink as search};
 use clap::Args;
 use simulator::observers::trace::layout::{PAGE, counted, wrapped};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::write::write;
-use simulator::search::explore::found::{is_stream, link_target, write_whole};
-use simulator::search::jobs::Meter;
-use simulator::search::jobs::Watch;
-use simulator::search::processors::Processors;
-use simulator::search::shrink::{Order, shrink as search};
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -88,7 +87,7 @@ pub fn shrink_case(
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
     let (mut is_announced, to) = (false, &*out);
-    let mut go_on = |progress: &simulator::search::shrink::Progress| {
+    let mut go_on = |progress: &crate::search::shrink::Progress| {
         let stopped = stop.load(Ordering::Relaxed);
         if stopped && !std::mem::replace(&mut is_announced, true) {
             meter.suspend(|| to.error(STOPPED));
@@ -190,7 +189,7 @@ impl Session {
         match lifted(&[&smaller, journal], &failure) {
             Ok((case, failure)) => {
                 say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
-                let steps = simulator::search::shrink::executed_steps(&case.plan);
+                let steps = simulator::scenarios::file::executed_steps(&case.plan);
                 shrink_case((case, Some(failure), steps), arguments, out)
             }
             Err(reason) => {

@@ -3,10 +3,10 @@
 use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
+use crate::search::explore::{parts, report};
 use clap::Args;
 use serde_json::json;
 use simulator::scenarios::problem::Problem;
-use simulator::search::explore::{parts, report};
 use std::path::PathBuf;
 
 /// Combine the results of a `trial explore` run that was split into parts.

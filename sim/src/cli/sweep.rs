@@ -8,17 +8,18 @@ use super::sweep::SweepFormat as Format;
 use super::view::{may_write, written};
 use crate::analysis::view::bars;
 use crate::formats::tables;
-use clap::{Args, ValueEnum};
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::parse::read_with;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{first_era, run_measured, seed_of};
-use simulator::scenarios::sweep::{
+use crate::scenarios::output::report;
+use crate::scenarios::output::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
+use crate::scenarios::text::parse::read_with;
+use crate::search::jobs;
+use clap::{Args, ValueEnum};
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{first_era, run_measured, seed_of};
 use simulator::scenarios::validate::{ValidScenario, validate_with};
-use simulator::scenarios::{eras, given, report};
-use simulator::search::jobs;
+use simulator::scenarios::{eras, given};
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 

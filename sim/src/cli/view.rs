@@ -11,15 +11,16 @@ use crate::analysis::view::beside::side_by_side;
 use crate::analysis::view::model::ViewModel;
 use crate::analysis::view::{mermaid, page, perfetto, trace};
 use crate::harness::simulated::story;
+use crate::scenarios::text::parse;
+use crate::search::explore::found::{is_stream, write_whole};
+use crate::search::explore::line_reading;
 use clap::{Args, ValueEnum};
 use simulator::observers::trace::layout::harmless;
+use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{first_era, run_kept, seed_of};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{eras, parse};
-use simulator::search::explore::found::{is_stream, write_whole};
-use simulator::search::explore::line;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -155,7 +156,7 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
         let (journal, snapshot) = session.to_view(out)?;
         let model = story::view_model(&snapshot);
         format.write_with(&model, || story::trace(journal, &snapshot, &model))
-    } else if line::is_line(what) {
+    } else if line_reading::is_line(what) {
         if !is_plain {
             return Err(Problem::new(
                 "--era, --seed, --rule, --set and --beside cannot be used when the run is given as \
@@ -165,7 +166,7 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
                 "replace --era, --seed and --rule with arguments, as in era=2.8.0 seed=7 rule=NAME=VALUE",
             ));
         }
-        let (ready, _) = from_line(&line::read(what)?)?;
+        let (ready, _) = from_line(&line_reading::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;
         format.write(&ViewModel::from_run(&ready, &result), None)
     } else {
@@ -229,7 +230,7 @@ fn name(what: &[String]) -> String {
     let words: Vec<&str> =
         what.iter().filter_map(|word| word.split_once('=')).map(|(_, value)| value).collect();
     let stem = Path::new(&what[0]).file_stem().map(|stem| stem.to_string_lossy().into_owned());
-    let name = if line::is_line(what) { words.join("-") } else { stem.unwrap_or_default() };
+    let name = if line_reading::is_line(what) { words.join("-") } else { stem.unwrap_or_default() };
     // Append `.html` as text. Setting the path's extension would replace the end of a name with dots, such as
     // `2.8.0-elections-7`.
     let name: String = name.chars().map(|c| if c == '/' { '-' } else { c }).collect();

@@ -1,25 +1,35 @@
 //! The released modules of this library, which `lib.rs` exports (`docs/promises.md`).
 //!
-//! Each module lists its released items by name, so nothing is published by accident. Those of the simulator are
-//! defined in its package, because they add methods to its types.
+//! Each module lists its released items by name, so nothing is published by accident. Some are defined in the simulator's
+//! package, because they add methods to its types.
 
 #![allow(deprecated, reason = "deprecated items are part of the released API")]
 #![allow(missing_docs, reason = "these modules are hidden, and the working code has the documentation")]
 
+mod bench;
+mod explanation;
+
+pub mod explore;
+#[doc(hidden)]
+pub mod museum;
 #[doc(hidden)]
 pub mod playground;
 #[doc(hidden)]
 pub mod recording;
+pub mod scenario;
+#[doc(hidden)]
+pub mod shrink;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod upgrade;
 #[doc(hidden)]
 pub mod view;
+#[doc(hidden)]
+pub mod why;
 
 #[doc(inline)]
-pub use simulator::compat::{checkers, explore, scenario, world};
+pub use simulator::compat::{checkers, world};
 #[doc(hidden)]
 pub use simulator::compat::{
-    disk, figures, kernel, limits, metrics, moments, museum, net, outages, record_name, shrink, trace,
-    tracing_log, why,
+    disk, figures, kernel, limits, metrics, moments, net, outages, record_name, trace, tracing_log,
 };

@@ -7,21 +7,21 @@
 //!
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
+use crate::compat::shrink::Shrunk;
+use crate::scenarios::output::report;
+use crate::search::explore::found::Found;
+use crate::search::processors::Processors;
+use crate::search::shrink::{Order, shrink};
 use kafka::era::Era;
 use simulator::compat::convert::Convert;
-use simulator::compat::shrink::Shrunk;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
 use simulator::scenarios::run::{run_watched, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::found::Found;
-use simulator::search::processors::Processors;
-use simulator::search::shrink::{Order, shrink};
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 use simulator::simulation::World;
 use std::fmt;
 use std::panic::Location;
@@ -114,7 +114,7 @@ pub struct Finding {
     /// The `trial` command line that reproduces the failed run.
     pub line: String,
     /// The scenario of the failed run. Its expected result (`verdicts`) is set to the result that the run actually had.
-    pub scenario: simulator::compat::scenario::file::Scenario,
+    pub scenario: simulator::compat::grammar::Scenario,
     /// The smallest scenario with the same failure that the shrinker found within its limit of attempts.
     #[doc(hidden)]
     pub shrunk: Option<Box<Shrunk>>,
@@ -196,7 +196,7 @@ impl Aftermath {
             match shrink(order, &Processors) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(shrunk.in_words(simulator::search::shrink::executed_steps(&scenario)));
+                    notes.extend(shrunk.in_words(simulator::scenarios::file::executed_steps(&scenario)));
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {

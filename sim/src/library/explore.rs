@@ -3,19 +3,19 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
+use crate::compat::explore::search::Summary;
+use crate::compat::explore::trial as released;
+use crate::search::explore::found::{name, replay_line, titled};
+use crate::search::processors::Processors;
 use simulator::compat::convert::Convert;
-use simulator::compat::explore::search::Summary;
-use simulator::compat::explore::trial as released;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
-use simulator::search::explore::base_cluster::{BaseCluster, Own};
-use simulator::search::explore::found::{name, replay_line, titled};
+use simulator::search::causes::executor::Executor;
+use simulator::search::causes::failure::Failure;
+use simulator::search::explore::base_cluster::BaseCluster;
 use simulator::search::explore::search::FIRST_SEED;
 use simulator::search::explore::trial::{Outcome, Question};
-use simulator::search::processors::Processors;
-use simulator::search::why::executor::Executor;
-use simulator::search::why::failure::Failure;
 use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -187,7 +187,11 @@ impl ExploreCheck {
     fn question(&self, era: &str) -> Result<Question, Problem> {
         let question = Question::read(era, &self.rules, &self.profile, &self.properties)?;
         let file = self.cluster.as_ref().map(|file| file.display().to_string());
-        let cluster = file.map(|file| Own::read(&file, &eras::read(era)?, question.profile)).transpose()?;
+        let cluster = file
+            .map(|file| {
+                crate::search::explore::cluster_file::read_own(&file, &eras::read(era)?, question.profile)
+            })
+            .transpose()?;
         question.on(BaseCluster { cluster, set: self.settings.clone() })
     }
 
@@ -236,7 +240,7 @@ impl ExploreCheck {
         );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
-            Some(_) => simulator::search::why::explain::NO_CAUSE.to_owned(),
+            Some(_) => simulator::search::causes::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
             None => "this run does not fail when it is repeated with the behaviour of the newest Kafka \
                  release; use `trial why` to find the cause of the failure"

@@ -3,19 +3,19 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
+use crate::scenarios::output::report;
+use crate::scenarios::text::parse;
 use kafka::era::Era;
 use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::compare::differences;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
-use simulator::scenarios::parse;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
+use simulator::scenarios::run::compare::differences;
 use simulator::scenarios::run::{RunResult, run, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Table;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::failure::Failure;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::panic::Location;

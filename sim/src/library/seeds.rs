@@ -2,8 +2,8 @@
 //! test's code. If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of
 //! seeds) apply.
 
+use crate::search::explore::line_reading;
 use simulator::scenarios::problem::Problem;
-use simulator::search::explore::line;
 use std::env::{VarError, var};
 use std::ops::{Range, RangeInclusive};
 
@@ -13,7 +13,7 @@ use std::ops::{Range, RangeInclusive};
 /// If a variable is not a valid number or range.
 pub fn asked() -> Result<Option<RangeInclusive<u64>>, Problem> {
     if let Some(text) = variable("TRIAL_SEED")? {
-        let seed = line::read_seed(&text)
+        let seed = line_reading::read_seed(&text)
             .map_err(|problem| Problem { what: format!("TRIAL_SEED={text} is not a seed"), ..problem })?;
         return Ok(Some(seed..=seed));
     }

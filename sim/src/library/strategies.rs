@@ -24,12 +24,13 @@
 //!
 //! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
+use crate::compat::scenario::file as released;
+use crate::search::shrink::{cluster, records, steps, waits};
 use kafka::era::Era;
 use proptest::arbitrary::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use simulator::compat::convert::Convert;
-use simulator::compat::scenario::file as released;
 use simulator::scenarios::eras::Override;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
@@ -37,7 +38,6 @@ use simulator::scenarios::run::{RunResult, first_era, realise, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::write::write;
 use simulator::search::explore::trial::{BUDGET, Question};
-use simulator::search::shrink::{cluster, records, steps, waits};
 use simulator::simulation::World;
 use std::fmt;
 use std::panic::Location;

@@ -14,7 +14,7 @@ use simulator::observers::trace::layout::counted;
 use simulator::scenarios::cluster::Cluster;
 use simulator::scenarios::limits::CONTROLLERS;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::text::json::from_value;
+use simulator::scenarios::syntax::json::from_value;
 
 /// Adds the controllers and the feature levels to `cluster`, which has its brokers already.
 pub(super) fn add(

@@ -5,19 +5,19 @@
 
 use super::description::Description;
 use super::options::{ControlPlane, Template};
+use crate::scenarios::text::parse::parse;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use serde_json::{Value, json};
 use simulator::scenarios::file::{Batches, Scenario, Verdict};
 use simulator::scenarios::limits::FILE_BYTES;
-use simulator::scenarios::parse::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::own_applications::longest;
 use simulator::scenarios::run::run;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Workload;
-use simulator::scenarios::text::json::from_value;
+use simulator::scenarios::syntax::json::from_value;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Destination, Span, Table};
 use simulator::scenarios::write::write;

@@ -1,12 +1,13 @@
 //! Reads the clusters that a report is about from the user's file.
 
 use super::subject::Subject;
+use crate::scenarios::text::parse;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::{ValidScenario, validate, validate_with};
-use simulator::scenarios::{eras, given, parse};
+use simulator::scenarios::{eras, given};
 use std::ops::Range;
 use std::path::Path;
 

@@ -5,7 +5,7 @@ use super::aims::{Roles, Target};
 use super::costs::Cost;
 use super::incidents::StandardIncident;
 use super::subject::Subject;
-use simulator::search::jobs::{Jobs, in_parallel};
+use crate::search::jobs::{Jobs, in_parallel};
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 

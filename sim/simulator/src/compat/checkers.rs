@@ -58,11 +58,13 @@ pub mod memory {
 
         impl History {
             /// Returns the observed state of every partition.
+            #[inline]
             pub fn ghosts(&self) -> impl Iterator<Item = &CommittedLog> {
                 self.committed_logs()
             }
 
             /// Returns the observed state of a partition for modification, and creates it if necessary.
+            #[inline]
             pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
                 self.committed_log_mut(partition)
             }

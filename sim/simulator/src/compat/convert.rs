@@ -15,6 +15,7 @@ pub trait Convert: Sized {
 
     fn from_working(working: Self::Working) -> Self;
 
+    #[inline]
     fn to_working(&self) -> Self::Working
     where
         Self: Clone,
@@ -24,12 +25,14 @@ pub trait Convert: Sized {
 }
 
 /// Converts a slice of released values.
-pub(crate) fn all_to_working<T: Convert + Clone>(all: &[T]) -> Vec<T::Working> {
+#[inline]
+pub fn all_to_working<T: Convert + Clone>(all: &[T]) -> Vec<T::Working> {
     all.iter().map(T::to_working).collect()
 }
 
 /// Calls `change` on the working form of `released`, and stores the changed value.
-pub(crate) fn edit<T: Convert + Clone, R>(released: &mut T, change: impl FnOnce(&mut T::Working) -> R) -> R {
+#[inline]
+pub fn edit<T: Convert + Clone, R>(released: &mut T, change: impl FnOnce(&mut T::Working) -> R) -> R {
     let mut working = released.to_working();
     let result = change(&mut working);
     *released = T::from_working(working);
@@ -37,15 +40,18 @@ pub(crate) fn edit<T: Convert + Clone, R>(released: &mut T, change: impl FnOnce(
 }
 
 /// Implements [`Convert`] for types that released and working code share.
+#[macro_export]
 macro_rules! same {
     ($($type:ty),* $(,)?) => {$(
         impl $crate::compat::convert::Convert for $type {
             type Working = $type;
 
+            #[inline]
             fn into_working(self) -> $type {
                 self
             }
 
+            #[inline]
             fn from_working(working: $type) -> $type {
                 working
             }
@@ -55,6 +61,7 @@ macro_rules! same {
 
 /// Declares released structs whose working counterparts have the same fields, and implements [`Convert`] for them.
 /// Fields that only the working struct has are listed after `+`. A conversion drops them, or gives them their default.
+#[macro_export]
 macro_rules! mirror {
     ($(
         $(#[$attribute:meta])*
@@ -67,6 +74,7 @@ macro_rules! mirror {
         impl $crate::compat::convert::Convert for $name {
             type Working = $($working)::+;
 
+            #[inline]
             fn into_working(self) -> Self::Working {
                 Self::Working {
                     $($field: $crate::compat::convert::Convert::into_working(self.$field),)*
@@ -74,6 +82,7 @@ macro_rules! mirror {
                 }
             }
 
+            #[inline]
             fn from_working(working: Self::Working) -> $name {
                 let Self::Working { $($field,)* $($($added: _,)*)? } = working;
                 $name { $($field: $crate::compat::convert::Convert::from_working($field),)* }
@@ -82,7 +91,7 @@ macro_rules! mirror {
     )*};
 }
 
-pub(crate) use {mirror, same};
+pub use {mirror, same};
 
 same!(bool, i16, i32, i64, u32, u64, usize, String, &'static str);
 
@@ -92,11 +101,13 @@ macro_rules! containers {
         impl<T: Convert> Convert for $container<T> {
             type Working = $container<T::Working>;
 
+            #[inline]
             fn into_working(self) -> Self::Working {
                 let ($all, $convert) = (self, T::into_working);
                 $map
             }
 
+            #[inline]
             fn from_working(working: Self::Working) -> Self {
                 let ($all, $convert) = (working, T::from_working);
                 $map
@@ -122,10 +133,12 @@ containers! {
 impl<T: Convert<Working: Clone> + Clone> Convert for Arc<T> {
     type Working = Arc<T::Working>;
 
+    #[inline]
     fn into_working(self) -> Self::Working {
         Arc::new(Arc::unwrap_or_clone(self).into_working())
     }
 
+    #[inline]
     fn from_working(working: Self::Working) -> Self {
         Arc::new(T::from_working(Arc::unwrap_or_clone(working)))
     }
@@ -134,10 +147,12 @@ impl<T: Convert<Working: Clone> + Clone> Convert for Arc<T> {
 impl<A: Convert, B: Convert> Convert for (A, B) {
     type Working = (A::Working, B::Working);
 
+    #[inline]
     fn into_working(self) -> Self::Working {
         (self.0.into_working(), self.1.into_working())
     }
 
+    #[inline]
     fn from_working((first, second): Self::Working) -> Self {
         (A::from_working(first), B::from_working(second))
     }

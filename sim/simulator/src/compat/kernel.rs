@@ -35,28 +35,34 @@ pub struct Scheduler {
 }
 
 impl Scheduler {
+    #[inline]
     pub fn new(nodes: usize, seed: u64) -> Scheduler {
         let working::Scheduler { turns, entropy, calm, cause, .. } = working::Scheduler::new(nodes, seed);
         let (queue, calendar, order) = Default::default();
         Scheduler { queue, turns, calendar, entropy, calm, cause, order }
     }
 
+    #[inline]
     pub fn draw_ties(&mut self) {
         self.order.is_random = true;
     }
 
+    #[inline]
     pub fn reseed(&mut self, seed: u64) {
         (self.entropy, self.calm) = (Entropy::new(seed), seed == 0);
     }
 
+    #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
         self.order.tie(&mut self.entropy, from, to, at, about)
     }
 
+    #[inline]
     pub fn key(&mut self, at: Time, tie: u16) -> Key {
         self.order.key(at, tie)
     }
 
+    #[inline]
     pub fn schedule(&mut self, at: Time, tie: u16, cause: EventId, pending: Pending) {
         self.queue.push(self.order.key(at, tie), (cause, pending));
     }
@@ -70,14 +76,17 @@ pub mod calendar {
     pub struct Calendar(working::calendar::Calendar<Command>);
 
     impl Calendar {
+        #[inline]
         pub fn add(&mut self, key: Key, node: NodeId, command: Command) {
             self.0.add(key, node, command);
         }
 
+        #[inline]
         pub fn next(&self) -> Key {
             self.0.next()
         }
 
+        #[inline]
         pub fn pop(&mut self) -> Option<(NodeId, Command)> {
             self.0.pop()
         }
@@ -97,6 +106,7 @@ pub mod encoding {
     pub use crate::engine::kernel::encoding::{EventKind, channel, event, request, response, watch_event};
 
     /// Hashes a command.
+    #[inline]
     pub fn command(hash: &mut RunningHash, command: &Command) {
         working::encoding::command(hash, &command.clone().into());
     }
@@ -140,12 +150,14 @@ pub mod machine {
             }
 
             impl Machine {
+                #[inline]
                 fn of(machine: working::machine::Machine, inbox: VecDeque<Item>) -> Machine {
                     Machine { inbox, $($field: machine.$field,)* }
                 }
 
                 /// Returns the kernel's form of this machine. Its methods read only the arrival time of the first
                 /// input, so its inbox has at most one entry, whose work is a placeholder.
+                #[inline]
                 fn working(&self) -> working::machine::Machine {
                     let work = working::work::Work::NotSent(CallId(0));
                     let first = self.inbox.front();
@@ -174,31 +186,38 @@ pub mod machine {
     }
 
     impl Machine {
+        #[inline]
         pub fn new(process: Arc<Process>, spec: &WorldSpec) -> Machine {
             Machine::of(working::machine::Machine::new(process, spec), VecDeque::new())
         }
 
+        #[inline]
         pub fn clear(&mut self) {
             self.inbox.clear();
             self.change(working::machine::Machine::clear);
         }
 
+        #[inline]
         pub fn wants_cpu(&self) -> Option<Time> {
             self.working().wants_cpu()
         }
 
+        #[inline]
         pub fn set_deadline(&mut self, deadline: Option<Time>, woken: bool, cause: EventId) {
             self.change(|machine| machine.set_deadline(deadline, woken, cause));
         }
 
+        #[inline]
         pub fn wake_is_first(&self) -> bool {
             self.working().wake_is_first()
         }
 
+        #[inline]
         pub fn interrupt(&mut self, now: Time) {
             self.change(|machine| machine.interrupt(now));
         }
 
+        #[inline]
         fn change(&mut self, change: impl FnOnce(&mut working::machine::Machine)) {
             let mut machine = self.working();
             change(&mut machine);

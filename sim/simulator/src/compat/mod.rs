@@ -1,20 +1,23 @@
-//! The simulator's part of the released API, which `trial` exports under its released paths (`docs/promises.md`).
+//! The released items that must be in this package, because a type of the simulator has them in a released method.
+//! `trial` has the others, and exports all under their released paths (`docs/promises.md`). Working code never imports
+//! this module.
 //!
-//! Each submodule lists the released items of one module by name, so nothing is published by accident. Most are
-//! re-exports of working code. Working code never imports this module.
+//! Every function here is `#[inline]`, so that it is compiled only into a program that calls it. Otherwise each build
+//! would optimize these conversions, and with them a parser of all steps.
 
 #![allow(deprecated, reason = "deprecated items are part of the released API")]
 #![allow(missing_docs, reason = "these modules are hidden, and the working code has the documentation")]
 
-mod bench;
-pub(crate) mod case;
+pub mod case;
 pub mod convert;
 pub mod grammar;
+pub mod profiles;
+pub mod shape;
+pub mod shared;
 
 pub mod checkers;
 #[doc(hidden)]
 pub mod disk;
-pub mod explore;
 #[doc(hidden)]
 pub mod figures;
 #[doc(hidden)]
@@ -26,20 +29,13 @@ pub mod metrics;
 #[doc(hidden)]
 pub mod moments;
 #[doc(hidden)]
-pub mod museum;
-#[doc(hidden)]
 pub mod net;
 #[doc(hidden)]
 pub mod outages;
 #[doc(hidden)]
 pub mod record_name;
-pub mod scenario;
-#[doc(hidden)]
-pub mod shrink;
 #[doc(hidden)]
 pub mod trace;
 #[doc(hidden)]
 pub mod tracing_log;
-#[doc(hidden)]
-pub mod why;
 pub mod world;

@@ -55,6 +55,7 @@ pub mod replicas {
         since = "0.1.1",
         note = "use the field `Line::lanes` instead. It has one status character per broker, such as `L` for leader"
     )]
+    #[inline]
     pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
         let mut sorted = focus.to_vec();
         sorted.sort_unstable();
@@ -64,6 +65,7 @@ pub mod replicas {
 
     impl Replicas {
         /// Stores the current state of a replica after it has changed.
+        #[inline]
         pub fn look(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
             self.observe(node, partition, nodes);
         }

@@ -17,12 +17,14 @@ pub use crate::simulation::{RunOptions, Stopped};
 impl World {
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
+    #[inline]
     pub fn command(&mut self, node: NodeId, command: Command) {
         self.submit(node, command.into());
     }
 
     /// Schedules a command for a node, such as to produce records, at the virtual time `at`. If `at` is in the past,
     /// the command is scheduled for the current time.
+    #[inline]
     pub fn command_at(&mut self, at: Time, node: NodeId, command: Command) {
         self.submit_at(at, node, command.into());
     }
@@ -32,6 +34,7 @@ impl World {
     ///
     /// # Panics
     /// If `operator` does not run the admin tools.
+    #[inline]
     pub fn prepare_move(
         &mut self,
         operator: NodeId,
@@ -48,6 +51,7 @@ impl World {
 impl Handed {
     /// Reduces a client command to the information that the correctness checkers need. Returns `None` if the checkers
     /// do not need the command at all.
+    #[inline]
     pub fn by(command: &Command) -> Option<Handed> {
         Handed::of(&command.clone().into())
     }

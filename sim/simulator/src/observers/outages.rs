@@ -421,12 +421,12 @@ fn worst(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::parse::parse;
     use crate::scenarios::run::{RunResult, run, run_watched};
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
     use crate::simulation::World;
     use std::collections::BTreeMap;
+    use trial::scenarios::text::parse::parse;
 
     fn ready(settings: &str, steps: &str) -> crate::scenarios::validate::ValidScenario {
         let text = format!(

@@ -1,13 +1,6 @@
-//! Finding failures, and explaining them.
+//! Finds failures and their causes.
 //!
-//! [`why`] explains a failure, and [`shrink`] finds the smallest scenario that has it. [`explore`] runs random trials.
-//! [`catalogue`] lists Kafka's known bugs, and measures how soon those trials find them.
+//! [`explore`] generates and runs random trials. [`causes`] reruns a failing scenario until it knows why it fails.
 
-pub mod catalogue;
+pub mod causes;
 pub mod explore;
-#[cfg(feature = "cli")]
-pub mod jobs;
-#[cfg(not(target_family = "wasm"))]
-pub mod processors;
-pub mod shrink;
-pub mod why;

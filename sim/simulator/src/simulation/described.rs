@@ -56,7 +56,7 @@ impl World {
     }
 
     /// Returns the hardware limits of a node's machine, if the scenario has set any.
-    pub(crate) fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
+    pub fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
         Some(self.kernel.machines[usize::from(node.0)].server.as_ref()?.spec())
     }
 

@@ -308,7 +308,7 @@ impl Figures {
     }
 
     /// Returns the line of [`Figures::in_words`] with other phrases for the failures.
-    pub(crate) fn in_words_with(&self, failures: Vec<String>) -> String {
+    pub fn in_words_with(&self, failures: Vec<String>) -> String {
         let mut parts = Vec::new();
         if self.wanted() > 0 {
             parts.push(self.written_in_words());
@@ -448,7 +448,7 @@ fn records(count: u64) -> &'static str {
 
 /// Formats the names of the errors that occurred as a list. Their counts are included only if there are several
 /// different errors.
-pub(crate) fn kinds<K: AsRef<str>>(failed: &BTreeMap<K, u64>) -> String {
+pub fn kinds<K: AsRef<str>>(failed: &BTreeMap<K, u64>) -> String {
     match failed.len() {
         1 => failed.keys().map(|kind| kind.as_ref().to_owned()).collect(),
         _ => {

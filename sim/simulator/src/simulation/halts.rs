@@ -22,7 +22,7 @@ pub(super) enum Cause {
 }
 
 /// A halt, as a summary describes it.
-pub(crate) struct Halted<'a> {
+pub struct Halted<'a> {
     pub node: &'a str,
     pub at: Time,
     pub reason: &'static str,
@@ -35,7 +35,7 @@ impl World {
     }
 
     /// Returns the last halt of each node.
-    pub(crate) fn halted(&self) -> impl Iterator<Item = Halted<'_>> {
+    pub fn halted(&self) -> impl Iterator<Item = Halted<'_>> {
         self.halts.iter().filter_map(|(node, halt)| {
             let slot = self.nodes.slot(*node);
             let has_restarted = slot.life > halt.life;

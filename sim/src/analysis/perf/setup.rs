@@ -2,6 +2,7 @@
 
 use super::costs::{CpuSpeed, broker_costs};
 use super::network_thread::MEMORY_PER_BATCH;
+use crate::scenarios::text::parse::parse;
 use kafka::config::{BrokerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -13,7 +14,6 @@ use simulator::engine::load::MachineSpec;
 use simulator::scenarios::cluster::{ClientSpec, ControllerKind};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::given::Given;
-use simulator::scenarios::parse::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::settings::{of_broker, pairs};
 use simulator::scenarios::source::Source;

@@ -2,18 +2,18 @@
 //! and shrinking a failing scenario.
 
 use super::subject::Subject;
+use crate::scenarios::text::parse::parse;
+use crate::search::explore::found::titled;
+use crate::search::explore::report::{failing, failing_json};
+use crate::search::shrink::{Order, shrink};
 use serde_json::{Value, json};
-use simulator::scenarios::parse::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
 use simulator::scenarios::write::write;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::executor::Alone;
 use simulator::search::explore::base_cluster::{BaseCluster, Own};
-use simulator::search::explore::found::titled;
-use simulator::search::explore::report::{failing, failing_json};
 use simulator::search::explore::trial::Question;
-use simulator::search::shrink::{Order, shrink};
-use simulator::search::why::case::Case;
-use simulator::search::why::executor::Alone;
 use std::ops::Range;
 
 /// Generates, runs and checks a random scenario for each seed, like `trial explore --cluster`.
@@ -56,14 +56,14 @@ pub fn shrunk(subject: &Subject, report: Tell<'_>) -> Result<Value, Problem> {
     let validated = subject.validated()?;
     let mut case = Case::of(validated.scenario(), first_era(&validated), subject.seed_for(&validated)?);
     case.rules = subject.overrides()?;
-    let mut go_on = |progress: &simulator::search::shrink::Progress| {
+    let mut go_on = |progress: &crate::search::shrink::Progress| {
         report(&json!({ "pass": progress.pass, "tries": progress.tries, "steps": progress.steps }))
     };
     let order = Order { case, failure: None, most_tries: u64::MAX, go_on: &mut go_on };
     let found = shrink(order, &Alone)?;
     Ok(json!({
         "scenario": write(&found.scenario),
-        "in_words": found.in_words(simulator::search::shrink::executed_steps(validated.scenario())),
+        "in_words": found.in_words(simulator::scenarios::file::executed_steps(validated.scenario())),
         "tries": found.tries,
         "cut_short": found.cut_short,
     }))

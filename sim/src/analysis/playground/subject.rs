@@ -1,16 +1,16 @@
 //! The scenario in the playground's editor, and the options that the user has selected.
 
 use crate::analysis::view::beside::side_by_side;
+use crate::scenarios::text::parse::{read_text, to_run};
+use crate::search::explore::line_reading::read_seed;
 use kafka::era::Era;
 use serde::Deserialize;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::{self, Given};
-use simulator::scenarios::parse::{read_text, to_run};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::seed_of;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::line::read_seed;
 use std::sync::Arc;
 
 /// A scenario file, together with the options that the user selected in the playground. The options correspond to those

@@ -11,16 +11,17 @@
 //! changes, the candidate is rejected.
 
 use super::changes::Upgrade;
+use crate::scenarios::output::find::{Story, what_is_read};
+use crate::scenarios::output::report;
+use crate::scenarios::text::parse;
+use crate::search::jobs;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::Rules;
 use kafka::time::Micros;
 use simulator::scenarios::builtin::SCENARIOS;
-use simulator::scenarios::find::{Story, what_is_read};
 use simulator::scenarios::run::{Budget, first_era, run_regardless_within, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{parse, report};
-use simulator::search::jobs;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -4,20 +4,20 @@
 //! file need not list either of them.
 
 use super::features::Features;
+use crate::scenarios::output::report::judged;
+use crate::scenarios::text::parse::parse;
+use crate::search::jobs::{Jobs, in_parallel};
 use kafka::era::{Era, Release};
 use kafka::metadata::features;
 use simulator::observers::checkers::{PROPERTIES, PropertyKind};
 use simulator::scenarios::builtin;
 use simulator::scenarios::eras::{self, has_quorum};
 use simulator::scenarios::file::{DeclaredLoss, Scenario, Verdict};
-use simulator::scenarios::parse::parse;
-use simulator::scenarios::report::judged;
 use simulator::scenarios::run::{first_era, run, seed_of};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Setting, Table};
-use simulator::search::jobs::{Jobs, in_parallel};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

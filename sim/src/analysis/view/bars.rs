@@ -2,8 +2,8 @@
 //! show what happened to the records and how long clients waited.
 
 use super::page::{escaped, filled};
+use crate::scenarios::output::sweep::{Bars, Row};
 use kafka::time::Micros;
-use simulator::scenarios::sweep::{Bars, Row};
 
 const PAGE: &str = include_str!("../../../page/sweep.html");
 

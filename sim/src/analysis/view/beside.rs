@@ -3,9 +3,9 @@
 use kafka::era::Era;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::{self, Given};
-use simulator::scenarios::parse::Parsed;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
+use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::{ValidScenario, validate_with};
 
 /// Validates a scenario for two runs: the requested run, and a second run for comparison. `beside` gives the only

@@ -8,7 +8,7 @@ use simulator::base::facts::EventId;
 use simulator::engine::load::ByActivity;
 use simulator::observers::checkers::ledger::{Outcome, acks_name};
 use simulator::observers::timeline::{Batch, Log, Removal, Series, Storage, is_sampled};
-use simulator::search::why::scope::Scope;
+use simulator::search::causes::scope::Scope;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -3,18 +3,18 @@
 use super::story::{self, StoryLine};
 use crate::analysis::recording::compare::Played;
 use crate::analysis::recording::file::Recording;
+use crate::scenarios::output::report::{in_full, is_broken, judged, of_clients};
 use kafka::rules::Rules;
 use simulator::base::facts::EventId;
 use simulator::observers::checkers::Violation;
 use simulator::observers::timeline::Timeline;
 use simulator::observers::trace::audit_lines;
 use simulator::observers::trace::recorder::Recorder;
-use simulator::scenarios::report::{in_full, is_broken, judged, of_clients};
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::why::deciding_event::deciding_event;
-use simulator::search::why::failure::Failure;
-use simulator::search::why::slice::led_to;
+use simulator::search::causes::deciding_event::deciding_event;
+use simulator::search::causes::failure::Failure;
+use simulator::search::causes::slice::led_to;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 

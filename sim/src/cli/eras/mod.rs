@@ -13,18 +13,18 @@ use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::run::verdicts::outcome;
+use crate::scenarios::output::matrix::{self, Cell};
+use crate::scenarios::output::report::era_table;
+use crate::search::jobs;
 use kafka::era::{RELEASES, Release};
 use kafka::rules::{Rules, plain_name};
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::builtin;
 use simulator::scenarios::eras::rule_names;
-use simulator::scenarios::matrix::{self, Cell};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report::era_table;
 use simulator::scenarios::run::{run as run_trial, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::jobs;
-use simulator::search::why::known::KNOWN;
+use simulator::search::causes::known::KNOWN;
 
 /// Runs `trial eras`.
 pub fn eras(arguments: &ErasArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {

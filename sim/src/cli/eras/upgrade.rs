@@ -6,17 +6,19 @@ use crate::analysis::upgrade::{effect, json, stories, text_with, worse_json, wor
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
+use crate::scenarios::output::{deciding_rule, report};
+use crate::scenarios::text::parse;
+use crate::search::jobs;
 use kafka::era::{Era, RELEASES, Release};
 use simulator::observers::trace::layout::{page, wrapped};
+use simulator::scenarios::builtin;
 use simulator::scenarios::cluster::ControllerKind;
 use simulator::scenarios::eras::{self, has_quorum};
-use simulator::scenarios::parse::{self, Parsed};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{RunResult, first_era, run as run_trial, seed_of};
 use simulator::scenarios::source::Source;
+use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::validate_with;
-use simulator::scenarios::{builtin, deciding_rule, report};
-use simulator::search::jobs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 
 use crate::cli::options::{Format, Overrides, Settings, Workers, part, seed, trials, wall_time};
 use clap::Args;
-use simulator::search::explore::parts::Part;
+use simulator::search::explore::part::Part;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::search::FIRST_SEED;
 use std::path::PathBuf;

@@ -11,19 +11,21 @@ use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::{interrupt, panics};
-use simulator::scenarios::parse::parse;
+use crate::scenarios::text::parse::parse;
+use crate::search::explore::found::Found;
+use crate::search::explore::parts::{Finished, Search, finished_before};
+use crate::search::explore::report;
+use crate::search::jobs::{Jobs, in_parallel};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::search::explore::base_cluster::{BaseCluster, Own};
 use simulator::search::explore::figures::SearchFigures;
-use simulator::search::explore::found::Found;
-use simulator::search::explore::parts::{Finished, Part, Search, finished_before};
-use simulator::search::explore::report;
+use simulator::search::explore::part::Part;
+use simulator::search::explore::progress;
 use simulator::search::explore::search::{Summary, twice};
 use simulator::search::explore::trial::{self, Question};
-use simulator::search::jobs::{Jobs, in_parallel};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -124,7 +126,7 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
         return Ok(CommandOutcome::Differs);
     }
     if text && arguments.twice {
-        let trial_count = report::trials(summary.trials);
+        let trial_count = progress::trials(summary.trials);
         out.line(&format!(
             "\ndeterminism check: {trial_count} ran twice, with no mismatch between the first and the second run"
         ));

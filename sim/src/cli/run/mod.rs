@@ -15,19 +15,20 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::run::arguments::RunArguments;
 use super::run::verdicts::{demanded, difference_lines, eras_of, outcome, why_not};
+use crate::scenarios::output::report::{self, ELSEWHERE};
+use crate::scenarios::output::what_if;
+use crate::search::jobs;
 use kafka::era::Era;
 use simulator::observers::metrics::history::{chart_names, default_charts};
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
-use simulator::scenarios::compare::fits;
 use simulator::scenarios::condition::needs_machines;
+use simulator::scenarios::eras;
 use simulator::scenarios::file::Verdict;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report::{self, ELSEWHERE};
+use simulator::scenarios::run::compare::fits;
 use simulator::scenarios::run::{Aborted, RunResult, first_era, run as run_trial, run_charted, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{eras, what_if};
-use simulator::search::jobs;
 use simulator::simulation::metrics_report;
 
 /// Runs `trial run`.

@@ -13,14 +13,14 @@ use crate::cli::identity::identity;
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
+use crate::scenarios::output::range::Range;
+use crate::scenarios::output::report;
+use crate::search::jobs;
 use kafka::era::Era;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::range::Range;
-use simulator::scenarios::report;
 use simulator::scenarios::run::run as run_trial;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::jobs;
 use simulator::simulation::figures::{GAINS, RECORDS_READ};
 use std::collections::BTreeSet;
 

@@ -6,9 +6,9 @@ use crate::cli::disks::Disks;
 use crate::cli::identity::identity;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
+use crate::scenarios::output::report;
 use simulator::observers::trace::layout::{page, wrapped};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
 use simulator::scenarios::run::{first_era, run as run_trial, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 

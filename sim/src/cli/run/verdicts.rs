@@ -2,12 +2,13 @@
 
 use super::arguments::RunArguments;
 use crate::cli::outcome::CommandOutcome;
+use crate::scenarios::output::report;
 use kafka::era::Era;
-use simulator::scenarios::compare::differences;
+use simulator::scenarios::eras;
 use simulator::scenarios::file::Verdict;
+use simulator::scenarios::run::compare::differences;
 use simulator::scenarios::run::{RunResult, first_era};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{eras, report};
 
 /// Returns the Kafka releases in which `trial run` checks the scenario. By default these are all releases that the
 /// scenario file lists. `--era` selects a single release. With `--rule` and no `--era`, only the scenario's default

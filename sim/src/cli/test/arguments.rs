@@ -19,7 +19,7 @@ use simulator::scenarios::step::Service;
 use simulator::scenarios::verbs::expectation::{Expectation, topic_named};
 use simulator::scenarios::verbs::service::HIGHEST_RATE;
 use simulator::scenarios::words::{Many, Span};
-use simulator::search::explore::parts::Part;
+use simulator::search::explore::part::Part;
 use std::ffi::OsString;
 use std::ops::Range;
 use std::path::PathBuf;

@@ -16,7 +16,7 @@ use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::parts::Part;
+use simulator::search::explore::part::Part;
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};

@@ -7,7 +7,7 @@ use crate::harness::history::{ClusterHistory, Entry, State};
 use kafka::coordinator::is_internal;
 use kafka::time::Time;
 use simulator::scenarios::file::DeclaredLoss;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::failure::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The properties about what a consumer receives. One of them, at an input record, means that the service may not have

@@ -3,8 +3,8 @@
 use super::ConfirmedCase;
 use super::comparison::compare;
 use crate::harness::history::facts::Facts;
+use crate::scenarios::text::parse;
 use simulator::scenarios::builtin::locate;
-use simulator::scenarios::parse;
 
 type Change = fn(&mut Facts);
 

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::failure::Failure;
 use simulator::simulation::incidents::{Incident, What};
 use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;

@@ -10,8 +10,8 @@ use crate::harness::faults::{Feed, Schedule};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
 use crate::harness::run::{Calls, Control, Groundwork, Run, run};
+use crate::search::jobs;
 use simulator::scenarios::problem::Problem;
-use simulator::search::jobs;
 
 /// The runs that check whether a shrunk failure comes back, if its seed does not repeat exactly.
 const CHECKS: usize = 4;

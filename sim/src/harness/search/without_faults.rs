@@ -10,8 +10,8 @@ use crate::harness::history::baseline::Baseline;
 use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::TestPlan;
 use crate::harness::run::{Calls, Control, Groundwork, prepare, run};
+use crate::search::jobs::{self, Jobs};
 use simulator::scenarios::problem::Problem;
-use simulator::search::jobs::{self, Jobs};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 

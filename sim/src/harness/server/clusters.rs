@@ -9,9 +9,9 @@ use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::processes::Instances;
 use crate::harness::simulated::record::Writer;
 use crate::harness::simulated::{InFile, Simulated};
+use crate::scenarios::output::report::hash_line;
 use kafka::collections::Collect;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report::hash_line;
 use simulator::scenarios::validate::ValidScenario;
 
 /// Serves the cluster of `setup` until the host, the service or `options` end that. `ready` is its validated scenario.

@@ -7,7 +7,7 @@ use kafka::ids::TopicPartition;
 use simulator::observers::checkers::external::{ApplicationAccount, FailOn, Origin};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::RunResult;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::failure::Failure;
 use std::fmt;
 
 /// The failure of an application that has reported a record as acknowledged, which no log has.

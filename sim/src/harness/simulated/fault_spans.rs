@@ -8,8 +8,8 @@ use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::live::Observed;
 use simulator::scenarios::step::{Respond, Step};
 use simulator::scenarios::words::{Role, Span};
-use simulator::search::why::slice::is_fault;
-use simulator::search::why::step_words::in_words;
+use simulator::search::causes::slice::is_fault;
+use simulator::search::causes::step_words::in_words;
 use simulator::simulation::World;
 
 /// The faults, admin commands and skips of a session, in the order of their steps.

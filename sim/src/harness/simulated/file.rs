@@ -4,6 +4,7 @@
 use super::journal::Journal;
 use crate::harness::cluster::{Input, Steps};
 use crate::harness::plan::Setup;
+use crate::scenarios::text::parse::parse;
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
@@ -11,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use simulator::observers::checkers::external::{FailOn, RecordId};
 use simulator::scenarios::eras;
 use simulator::scenarios::given::Given;
-use simulator::scenarios::parse::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::{SESSION_MAGIC, Source};
 use simulator::simulation::resets::MOST_RESETS;

@@ -11,8 +11,8 @@ use crate::harness::history::traffic::{FaultSpan, Followed, Traffic};
 use kafka::time::Time;
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::run::RunResult;
-use simulator::search::why::causes::causes;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::attribution::causes;
+use simulator::search::causes::failure::Failure;
 use std::cell::OnceCell;
 use std::path::PathBuf;
 

@@ -11,6 +11,7 @@ use crate::harness::cluster::{Advanced, Decision, Input, Output, ServiceEvent, S
 use crate::harness::explain::{stall, story_of_transfer};
 use crate::harness::history::{Ending, Observations, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
+use crate::scenarios::text::step_list::parse_list;
 use kafka::time::Time;
 use simulator::observers::trace::entry::Voice;
 use simulator::scenarios::problem::Problem;
@@ -59,7 +60,8 @@ impl<'a> Session<'a> {
             world.checks.set_fail_on(setup.fail_on.clone());
             prepare(world);
         };
-        let start = Start { seed: setup.seed, date_millis: setup.start_millis, prepare: &prepare };
+        let start =
+            Start { seed: setup.seed, date_millis: setup.start_millis, prepare: &prepare, parse_list };
         let mut session = Session {
             ready,
             run: LiveRun::start(ready, &start, observer)?,

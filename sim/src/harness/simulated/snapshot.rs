@@ -6,7 +6,7 @@ use crate::harness::history::{ClusterHistory, ServiceHistory};
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::failure::Failure;
 
 /// The property that an application violates if its group commits past a record that it has not processed.
 pub(super) const AT_LEAST_ONCE: &str = "at-least-once";

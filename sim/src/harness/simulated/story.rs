@@ -10,11 +10,11 @@ use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::explain::{Diagram, Explanation, PrintedLine};
 use crate::harness::history::ClusterHistory;
 use crate::harness::processes::PRINTS;
+use crate::scenarios::output::report;
 use serde_json::{Value, json};
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::harmless_page;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::report;
 use simulator::simulation::World;
 
 /// Returns the story of a session, followed by its verdict.

@@ -21,9 +21,9 @@ use simulator::observers::trace::Zoom;
 use simulator::observers::trace::entry::Entry;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::run::live::Observed;
-use simulator::search::why::failure::Failure;
-use simulator::search::why::slice::{Part, SliceEvent, is_fault, is_routine, led_to, of_entry};
-use simulator::search::why::step_words::in_words;
+use simulator::search::causes::failure::Failure;
+use simulator::search::causes::slice::{Part, SliceEvent, is_fault, is_routine, led_to, of_entry};
+use simulator::search::causes::step_words::in_words;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Tests that each risk is found although the workload does not meet it, and that a sound cluster has none.
 
 use super::Subject;
+use crate::scenarios::text::parse::read_text;
 use serde_json::{Value, json};
-use simulator::scenarios::parse::read_text;
 use simulator::scenarios::source::Source;
 
 /// Returns the risks of a sound cluster without groups and transactions, after the values in `changes` have been set.

@@ -43,6 +43,7 @@ pub struct Audited {
 }
 
 impl Audited {
+    #[inline]
     fn of(record: AuditedRecord) -> Audited {
         let AuditedRecord {
             name,
@@ -114,6 +115,7 @@ pub enum Fate {
 }
 
 impl Fate {
+    #[inline]
     fn of(fate: RecordFate) -> Fate {
         match fate {
             RecordFate::Kept => Fate::Kept,
@@ -133,6 +135,7 @@ impl Fate {
     }
 
     /// Returns whether the current leader has the record or a duplicate of it.
+    #[inline]
     pub fn is_kept(&self) -> bool {
         matches!(self, Fate::Kept | Fate::KeptFrom(_) | Fate::Duplicate(_))
     }
@@ -141,11 +144,13 @@ impl Fate {
 impl Records {
     /// Returns the final state of each produced record, like [`Records::each`]. If retention or compaction removed a
     /// record, also returns the details of that removal.
+    #[inline]
     pub fn with_removals(&self) -> impl Iterator<Item = (Audited, Option<&Removed>)> {
         self.each().zip(self.removals())
     }
 
     /// Returns the final state of each produced record, one by one, without building the whole list.
+    #[inline]
     pub fn each(&self) -> impl Iterator<Item = Audited> {
         self.all().map(Audited::of)
     }
@@ -154,6 +159,7 @@ impl Records {
 impl Deref for Records {
     type Target = [Audited];
 
+    #[inline]
     fn deref(&self) -> &[Audited] {
         self.view.get(|| self.each().collect())
     }
@@ -163,6 +169,7 @@ impl<'a> IntoIterator for &'a Records {
     type Item = &'a Audited;
     type IntoIter = std::slice::Iter<'a, Audited>;
 
+    #[inline]
     fn into_iter(self) -> Self::IntoIter {
         self.iter()
     }
@@ -170,6 +177,7 @@ impl<'a> IntoIterator for &'a Records {
 
 impl Audit {
     /// Returns the lost records, each with the setting or fault that allows the loss (such as `acks=1`), if any.
+    #[inline]
     pub fn lost(&self) -> impl Iterator<Item = (&Audited, Option<&'static str>)> {
         let lost =
             self.lost_view.get(|| self.losses().map(|(record, _)| Audited::of(record.clone())).collect());

@@ -26,6 +26,7 @@ pub enum FirstValue {
 impl FirstValue {
     /// Returns the value of a record if the value is short enough to serve as the record's name in reports. Otherwise
     /// returns the size of the value.
+    #[inline]
     pub fn of(value: Option<&Bytes>) -> FirstValue {
         match value {
             None => FirstValue::None,
@@ -42,6 +43,7 @@ impl Ledger {
         since = "0.1.1",
         note = "this method is unnecessary, because every producer may put several send() calls into one batch"
     )]
+    #[inline]
     pub fn gathers(&self, producer: NodeId) -> bool {
         self.is_producer(producer)
     }
@@ -49,6 +51,7 @@ impl Ledger {
 
 /// Returns the value of a record if the value can serve as the record's name in reports. Otherwise returns the size of
 /// the value.
+#[inline]
 pub fn name_of(value: &[u8]) -> Arc<str> {
     RecordName::of(Some(value)).text()
 }

@@ -35,6 +35,7 @@ macro_rules! released_conditions {
         impl Convert for Condition {
             type Working = condition::Condition;
 
+            #[inline]
             fn into_working(self) -> condition::Condition {
                 if let Condition::Fenced(role) = &self
                     && let Some(stored) = role.stored()
@@ -46,6 +47,7 @@ macro_rules! released_conditions {
                 }
             }
 
+            #[inline]
             fn from_working(working: condition::Condition) -> Condition {
                 match working {
                     $(condition::Condition::$claim(is) => Condition::$claim(Convert::from_working(is)),)*
@@ -95,17 +97,20 @@ released_conditions! {
 }
 
 impl From<AddedCondition> for Condition {
+    #[inline]
     fn from(added: AddedCondition) -> Condition {
         Condition::Fenced(Role::storing(&added))
     }
 }
 
 impl Condition {
+    #[inline]
     pub fn added(&self) -> Option<Arc<AddedCondition>> {
         let Condition::Fenced(role) = self else { return None };
         role.stored().map(Arc::new)
     }
 
+    #[inline]
     pub fn in_era(&self, era: &Era) -> Vec<Condition> {
         Vec::from_working(self.to_working().in_era(era))
     }
@@ -196,6 +201,7 @@ mirror! {
 }
 
 impl ReplicaIs {
+    #[inline]
     pub fn any(at: Role, of: Partition) -> ReplicaIs {
         ReplicaIs::from_working(condition::ReplicaIs::any(at.into_working(), of))
     }

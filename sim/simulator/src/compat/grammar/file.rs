@@ -3,6 +3,7 @@
 use super::Step;
 use super::role::MARK;
 use crate::compat::convert::{Convert, mirror, same};
+use crate::scenarios::check::variations::WhatIf;
 use crate::scenarios::cluster::{
     Brokers, ClientSpec, ControllerKind, Controllers, Disks, Network, TopicSpec,
 };
@@ -10,10 +11,9 @@ use crate::scenarios::file::{Phases, Ties, Verdict};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Positions, Source};
-use crate::scenarios::text::json;
-use crate::scenarios::what_if::WhatIf;
+use crate::scenarios::syntax::{json, parsed};
 use crate::scenarios::words::{Setting, Table};
-use crate::scenarios::{cluster, file, parse, validate};
+use crate::scenarios::{cluster, file, validate};
 use kafka::era::Era;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -49,7 +49,7 @@ mirror! {
     }
 
     #[derive(Clone, Debug)]
-    pub struct Parsed = parse::Parsed {
+    pub struct Parsed = parsed::Parsed {
         scenario: Arc<Scenario>,
         source: Arc<Source>,
         positions: Arc<Positions>,
@@ -69,33 +69,40 @@ mirror! {
 
 impl Scenario {
     #[doc(hidden)]
+    #[inline]
     pub fn phases_from(&self, seed: u64) -> Phases {
         self.to_working().phases_from(seed)
     }
 }
 
 impl ValidScenario {
+    #[inline]
     pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
         Convert::from_working(validate::ValidScenario::of(scenario.into_working(), name))
     }
 
+    #[inline]
     pub fn scenario(&self) -> &Scenario {
         &self.parsed.scenario
     }
 
+    #[inline]
     pub fn verdict(&self, era: &Era) -> Option<&Verdict> {
         let index = self.eras.iter().position(|known| known.release == era.release)?;
         Some(&self.scenario().verdicts.0[index].1)
     }
 
+    #[inline]
     pub fn warnings(&self) -> Vec<String> {
         self.to_working().warnings()
     }
 
+    #[inline]
     pub fn notes(&self) -> Vec<String> {
         self.to_working().notes()
     }
 
+    #[inline]
     pub fn place(&self, found: Found) -> Problem {
         self.to_working().place(found)
     }
@@ -119,6 +126,7 @@ pub struct Cluster {
 }
 
 /// Stores the newer field `name` in `eras`, unless it has its default value.
+#[inline]
 fn store<T: Serialize + Default + PartialEq>(eras: &mut Table<String>, name: &str, value: &T) {
     if *value != T::default() {
         let json = serde_json::to_string(value).expect("a cluster serializes to JSON");
@@ -128,6 +136,7 @@ fn store<T: Serialize + Default + PartialEq>(eras: &mut Table<String>, name: &st
 
 /// Removes the newer field `name` from `eras`, and returns it. An entry that a program has damaged stays, so that
 /// validation reports it as an unknown node.
+#[inline]
 fn take<T: DeserializeOwned + Default>(eras: &mut Table<String>, name: &str) -> T {
     let key = format!("{MARK}{name}");
     let value = eras.get(&key).and_then(|json| json::from_str(json).ok());
@@ -141,11 +150,13 @@ macro_rules! convert_cluster {
         impl Convert for Cluster {
             type Working = cluster::Cluster;
 
+            #[inline]
             fn into_working(mut self) -> cluster::Cluster {
                 $(let $newer = take(&mut self.eras, stringify!($newer));)*
                 cluster::Cluster { $($released: self.$released,)* $($newer,)* }
             }
 
+            #[inline]
             fn from_working(working: cluster::Cluster) -> Cluster {
                 let mut cluster = Cluster { $($released: working.$released,)* };
                 $(store(&mut cluster.eras, stringify!($newer), &working.$newer);)*

@@ -20,6 +20,7 @@ macro_rules! as_in_files {
 
         impl $type {
             #[doc(hidden)]
+            #[inline]
             pub fn deserialize<'de, __D>(deserializer: __D) -> Result<$type, __D::Error>
             where
                 __D: serde::Deserializer<'de>,
@@ -28,6 +29,7 @@ macro_rules! as_in_files {
             }
 
             #[doc(hidden)]
+            #[inline]
             pub fn serialize<__S>(value: &$type, serializer: __S) -> Result<__S::Ok, __S::Error>
             where
                 __S: serde::Serializer,
@@ -38,26 +40,31 @@ macro_rules! as_in_files {
     )*};
     ($($type:ident),* $(,)?) => {$(
         impl serde::Serialize for $type {
+            #[inline]
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 serde::Serialize::serialize(&self.to_working(), serializer)
             }
         }
 
         impl<'de> serde::Deserialize<'de> for $type {
+            #[inline]
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 serde::Deserialize::deserialize(deserializer).map($type::from_working)
             }
         }
 
         impl schemars::JsonSchema for $type {
+            #[inline]
             fn schema_name() -> std::borrow::Cow<'static, str> {
                 <$type as Convert>::Working::schema_name()
             }
 
+            #[inline]
             fn schema_id() -> std::borrow::Cow<'static, str> {
                 <$type as Convert>::Working::schema_id()
             }
 
+            #[inline]
             fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
                 <$type as Convert>::Working::json_schema(generator)
             }
@@ -69,6 +76,7 @@ macro_rules! as_in_files {
 macro_rules! displayed {
     ($($type:ident),*) => {$(
         impl std::fmt::Display for $type {
+            #[inline]
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 self.to_working().fmt(f)
             }

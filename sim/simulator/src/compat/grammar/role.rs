@@ -1,7 +1,7 @@
 //! The released `Role`, and the JSON that steps and conditions store in it.
 
 use crate::compat::convert::Convert;
-use crate::scenarios::text::json;
+use crate::scenarios::syntax::json;
 use crate::scenarios::words::Role as WorkingRole;
 use kafka::ids::TopicPartition;
 use serde::Serialize;
@@ -19,11 +19,13 @@ pub enum Role {
 }
 
 impl Role {
+    #[inline]
     pub fn parse(text: &str) -> Result<Role, String> {
         WorkingRole::parse(text).map(Role::from_working)
     }
 
     /// Stores a step or a condition as the name of a node.
+    #[inline]
     pub(super) fn storing(value: &impl Serialize) -> Role {
         let json = serde_json::to_string(value).expect("steps and conditions serialize to JSON");
         Role::Node(format!("{MARK}{json}"))
@@ -31,6 +33,7 @@ impl Role {
 
     /// Returns the step or condition that [`Role::storing`] has stored. A value that no file may contain, such as too
     /// long a duration, is not returned. Validation then reports the stored text as an unknown node.
+    #[inline]
     pub(super) fn stored<T: DeserializeOwned>(&self) -> Option<T> {
         let Role::Node(name) = self else { return None };
         json::from_str(name.strip_prefix(MARK)?).ok()
@@ -38,6 +41,7 @@ impl Role {
 }
 
 /// Returns the rack, the list or the coordinator that the text in a `Role::Node` stands for.
+#[inline]
 fn newer(text: &str) -> Option<WorkingRole> {
     match text.contains(", ") {
         true => text
@@ -53,6 +57,7 @@ fn newer(text: &str) -> Option<WorkingRole> {
 impl Convert for Role {
     type Working = WorkingRole;
 
+    #[inline]
     fn into_working(self) -> WorkingRole {
         match self {
             Role::Node(text) => newer(&text).unwrap_or(WorkingRole::Node(text)),
@@ -62,6 +67,7 @@ impl Convert for Role {
         }
     }
 
+    #[inline]
     fn from_working(working: WorkingRole) -> Role {
         match working {
             WorkingRole::Node(name) => Role::Node(name),

@@ -38,6 +38,7 @@ macro_rules! released_verbs {
         impl Convert for Step {
             type Working = step::Step;
 
+            #[inline]
             fn into_working(self) -> step::Step {
                 if let Step::Resend(role) = &self
                     && let Some(stored) = role.stored()
@@ -50,6 +51,7 @@ macro_rules! released_verbs {
                 }
             }
 
+            #[inline]
             fn from_working(working: step::Step) -> Step {
                 match working {
                     $(step::Step::$verb(argument) => Step::$verb(Convert::from_working(argument)),)*
@@ -152,17 +154,20 @@ released_verbs! {
 }
 
 impl From<AddedStep> for Step {
+    #[inline]
     fn from(added: AddedStep) -> Step {
         Step::Resend(Role::storing(&added))
     }
 }
 
 impl Step {
+    #[inline]
     pub fn added(&self) -> Option<AddedStep> {
         let Step::Resend(role) = self.bare() else { return None };
         role.stored()
     }
 
+    #[inline]
     pub fn bare(&self) -> &Step {
         match self {
             Step::MayMiss(step) => step.bare(),
@@ -170,6 +175,7 @@ impl Step {
         }
     }
 
+    #[inline]
     pub fn bare_mut(&mut self) -> &mut Step {
         match self {
             Step::MayMiss(step) => step.bare_mut(),
@@ -177,6 +183,7 @@ impl Step {
         }
     }
 
+    #[inline]
     pub fn verb(&self) -> &'static str {
         self.to_working().verb()
     }
@@ -198,6 +205,7 @@ pub struct Produce {
 impl Produce {
     pub const NULL: &'static str = "\0null";
 
+    #[inline]
     pub fn sends_tombstone(&self) -> bool {
         self.to_working().sends_tombstone()
     }
@@ -206,12 +214,14 @@ impl Produce {
 impl Convert for Produce {
     type Working = step::Produce;
 
+    #[inline]
     fn into_working(self) -> step::Produce {
         let Produce { to, value, values, count, size, acks, by, key, every } = self;
         let value = value.map(|text| RecordValue::from((text != Produce::NULL).then_some(text)));
         step::Produce { to, value, values, count, size, acks, by, key, every }
     }
 
+    #[inline]
     fn from_working(working: step::Produce) -> Produce {
         let step::Produce { to, value, values, count, size, acks, by, key, every } = working;
         let value = value.map(|value| Option::from(value).unwrap_or_else(|| Produce::NULL.to_owned()));
@@ -353,16 +363,19 @@ mirror! {
 }
 
 impl Delay {
+    #[inline]
     pub fn of(messages: Messages, by: Span) -> Delay {
         Delay::from_working(step::Delay::of(messages.into_working(), by))
     }
 
+    #[inline]
     pub fn messages(&self) -> Messages {
         Messages::from_working(self.to_working().messages())
     }
 }
 
 impl When {
+    #[inline]
     pub fn at_once(condition: Condition, steps: Vec<Step>) -> When {
         When::from_working(step::When::at_once(condition.into_working(), steps.into_working()))
     }

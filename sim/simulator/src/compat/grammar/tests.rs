@@ -3,7 +3,8 @@
 use super::*;
 use crate::compat::convert::Convert;
 use crate::scenarios::words::Many;
-use crate::scenarios::{builtin, file, parse};
+use crate::scenarios::{builtin, file};
+use trial::scenarios::text::parse;
 
 const NEWER: &str = r#"{
   "title": "Every kind of stored value",

@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The occurrences of one kind of anomaly. A run can have millions, so their labels are built only on demand.
-pub(crate) struct Found<'a> {
+pub struct Found<'a> {
     pub kind: Kind,
     occurrences: Vec<Occurrence<'a>>,
     checks: &'a Checks,
@@ -92,7 +92,7 @@ impl Found<'_> {
 }
 
 /// Returns each kind of anomaly that has occurred, in the order of [`Kind`].
-pub(crate) fn all(checks: &Checks) -> Vec<Found<'_>> {
+pub fn all(checks: &Checks) -> Vec<Found<'_>> {
     let [lost_writes, unseen] = unread(checks);
     let all = [
         lost_writes,

@@ -26,11 +26,11 @@
 //! recomputation from scratch ([`full`]). The [`audit`] determines the final state of every record. [`client_side`]
 //! finds the anomalies that clients alone could observe.
 
-pub(crate) mod anomalies;
+pub mod anomalies;
 pub mod audit;
 pub mod client_side;
 pub mod consumed;
-pub(crate) mod consumption;
+pub mod consumption;
 mod deletion;
 pub(crate) mod exchanges;
 pub mod excuse;
@@ -39,7 +39,7 @@ pub mod from_scratch;
 pub mod ledger;
 mod list;
 pub mod memory;
-pub(crate) mod not_judged;
+pub mod not_judged;
 mod numbering;
 mod owed_responses;
 pub mod properties;

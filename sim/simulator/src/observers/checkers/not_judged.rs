@@ -35,7 +35,7 @@ const OF_KRAFT: [&str; 4] = [
 const NOTHING_COMPACTED: &str = "compaction removed no records";
 
 /// A property that a run did not check in one partition.
-pub(crate) struct NotJudged {
+pub struct NotJudged {
     /// The name of the property.
     pub property: &'static str,
     /// The partition in which the property was not checked.
@@ -46,7 +46,7 @@ pub(crate) struct NotJudged {
 
 impl Checks {
     /// Returns the properties that a run which ended at the time `now` did not check, by partition.
-    pub(crate) fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
+    pub fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
         let (mut all, untouched) = (Vec::new(), CleanupHistory::default());
         for committed_log in self
             .history

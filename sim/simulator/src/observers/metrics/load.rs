@@ -76,7 +76,7 @@ pub(crate) fn of_machines() -> impl Iterator<Item = &'static str> {
 
 /// The time that the threads of a pool were idle, and their total time, in microseconds.
 #[derive(Copy, Clone, Default, Debug)]
-pub(crate) struct IdleTime {
+pub struct IdleTime {
     idle: u64,
     total: u64,
 }
@@ -167,7 +167,7 @@ impl MachineSensors {
 
 /// The load of one broker from its first `machines` step to the end of the run, over all its restarts.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Totals {
+pub struct Totals {
     pub handlers: IdleTime,
     pub network_threads: IdleTime,
     /// The largest sample of `RequestQueueSize`.
@@ -241,7 +241,7 @@ impl Metrics {
 
     /// Returns the broker whose request handlers were idle for the smallest part of the run, with its load over the
     /// run. Returns `None` if no broker's threads have been sampled.
-    pub(crate) fn busiest_broker(&self) -> Option<(NodeId, &Totals)> {
+    pub fn busiest_broker(&self) -> Option<(NodeId, &Totals)> {
         let sampled = self.machines.iter().filter(|(_, totals)| totals.handlers.total > 0);
         let idle = |IdleTime { idle, total }| u128::from(idle) * 1_000_000_000 / u128::from(total);
         sampled.min_by_key(|(_, totals)| idle(totals.handlers)).map(|(node, totals)| (*node, totals))

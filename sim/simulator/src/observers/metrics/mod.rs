@@ -13,7 +13,7 @@
 mod broker;
 mod histogram;
 pub mod history;
-pub(crate) mod load;
+pub mod load;
 mod meter;
 pub mod quorum;
 pub mod sampled;
@@ -326,7 +326,7 @@ pub struct Story {
 
 /// The numbers of ISR changes on all brokers since the scenario's steps began.
 #[derive(Copy, Clone, Default, Debug)]
-pub(crate) struct IsrChanges {
+pub struct IsrChanges {
     pub shrinks: u64,
     pub expansions: u64,
 }
@@ -340,7 +340,7 @@ pub struct Metrics {
     brokers: Vec<NodeId>,
     /// The totals for all clients over the whole scenario.
     pub story: Story,
-    pub(crate) isr_changes: IsrChanges,
+    pub isr_changes: IsrChanges,
     /// The load over the whole run of each broker whose hardware `machines` limits.
     machines: BTreeMap<NodeId, load::Totals>,
     /// The metrics that are recorded over time, if any.

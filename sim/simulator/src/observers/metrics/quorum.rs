@@ -173,10 +173,10 @@ fn offset(offset: Option<Offset>) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenarios::parse::parse;
     use crate::scenarios::run::run;
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
+    use trial::scenarios::text::parse::parse;
 
     /// Returns a scenario step (`expect`) that checks a metric, given its node, name, minimum and maximum.
     fn metric((at, name, least, most): (&str, &str, u64, u64)) -> String {

@@ -43,7 +43,7 @@ pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
 }
 
 /// Joins a list for a sentence, as in "a, b and c". A long list is abbreviated as by [`few`].
-pub(crate) fn enumerated<T: AsRef<str>>(all: &[T]) -> String {
+pub fn enumerated<T: AsRef<str>>(all: &[T]) -> String {
     match all {
         [first @ .., last] if !first.is_empty() && all.len() <= LONGEST_LIST => {
             format!("{} and {}", few(first, ", "), last.as_ref())

@@ -2,11 +2,11 @@
 
 use super::Zoom;
 use super::layout::PAGE;
-use crate::scenarios::parse::parse;
-use crate::scenarios::report::story;
 use crate::scenarios::run::run;
 use crate::scenarios::source::Source;
 use crate::scenarios::validate::validate;
+use trial::scenarios::output::report::story;
+use trial::scenarios::text::parse::parse;
 
 /// The tests in this file fail if the story has more lines than this.
 const LONGEST: usize = 150;

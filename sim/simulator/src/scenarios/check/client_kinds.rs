@@ -15,7 +15,7 @@ const RESERVED: [&str; 8] =
 
 impl ClientKind {
     /// Returns the kind of a client in `cluster.clients`, or `None` if the entry is invalid.
-    pub(crate) fn of_client(name: &str, spec: &ClientSpec) -> Option<ClientKind> {
+    pub fn of_client(name: &str, spec: &ClientSpec) -> Option<ClientKind> {
         kind_of_client(name, spec).ok()
     }
 }

@@ -21,7 +21,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{is_violated_as_written, may_miss, seed_of};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::text::aliases::Scope;
+use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Partition, Setting};
 use kafka::collections::Collect;

@@ -30,7 +30,7 @@ pub fn read_override(text: &str) -> Result<Override, String> {
 /// the value to lower case. If the name is an alias, replaces it with the behaviour's original name.
 ///
 /// An invalid override is left unchanged, so that the error message shows what the user wrote.
-pub(in crate::scenarios) fn respell_override((rule, value): &mut Override) {
+pub fn respell_override((rule, value): &mut Override) {
     let lower = (rule.to_ascii_lowercase(), value.to_ascii_lowercase());
     if Rules::of(RELEASES[0]).set(&lower.0, &lower.1).is_ok() {
         (*rule, *value) = (original_name(&lower.0).to_owned(), lower.1);

@@ -17,7 +17,7 @@ use crate::scenarios::names::{Client, ClientKind, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use crate::scenarios::step::{Application, Machines, Produce, Step};
-use crate::scenarios::text::slips;
+use crate::scenarios::syntax::slips;
 use crate::scenarios::words::Setting;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;

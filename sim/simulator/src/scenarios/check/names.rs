@@ -251,7 +251,7 @@ impl Names {
 
     /// Returns a topic of `cluster.topics` with its defaults. An internal topic takes them from the broker settings for
     /// it. Without those it has three replicas, as in Kafka, but never more than there are brokers.
-    pub(crate) fn declared_topic(&self, name: &str, spec: &TopicSpec) -> TopicSpec {
+    pub fn declared_topic(&self, name: &str, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if let Some((partitions, factor)) =
             self.internal_defaults.get(name).filter(|_| spec.assignment.is_none())

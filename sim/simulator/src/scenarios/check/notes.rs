@@ -12,7 +12,7 @@ use crate::scenarios::cluster::Controllers;
 use crate::scenarios::eras::{has_quorum, of_node, why_impossible};
 use crate::scenarios::run::internal_topics;
 use crate::scenarios::run::plan::formatted_features;
-use crate::scenarios::text::slips::MACHINES;
+use crate::scenarios::syntax::slips::MACHINES;
 use crate::scenarios::words::Setting;
 use kafka::collections::Collect;
 use kafka::config::{ConfigKind, LogDirsConfig, ThreadConfig, ThrottleSide, is_passed_on};
@@ -100,7 +100,7 @@ impl ValidScenario {
     }
 
     /// Returns the names of the settings that Trial simulates, but that have no effect in this scenario and release.
-    pub(in crate::scenarios) fn settings_without_effect(&self, era: &Era) -> BTreeSet<String> {
+    pub fn settings_without_effect(&self, era: &Era) -> BTreeSet<String> {
         let eras = std::slice::from_ref(era);
         let notes = [
             self.unused_quota_settings(),

@@ -57,7 +57,7 @@ pub fn default_release(scenario: &Scenario) -> Option<&str> {
 
 /// Moves the scenario's default Kafka release ([`default_release`]) to the start of `verdicts`. In memory, the first
 /// key of `verdicts` is the default release, whatever the order of the keys in the file was.
-pub(in crate::scenarios) fn move_default_release_first(scenario: &mut Scenario) {
+pub fn move_default_release_first(scenario: &mut Scenario) {
     let Some(default) = default_release(scenario).map(Release::parse) else { return };
     scenario.verdicts.0.sort_by_cached_key(|(name, _)| Release::parse(name) != default);
 }
@@ -97,13 +97,13 @@ fn settings(settings: &mut Table<Setting>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::parse::parse;
     use crate::scenarios::plan::plan;
     use crate::scenarios::run::{first_era, run, seed_of};
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::{ValidScenario, validate};
     use serde_json::Value;
     use std::path::{Path, PathBuf};
+    use trial::scenarios::text::parse::parse;
 
     /// Returns a copy of the JSON value in which the keys of every object are rearranged by the function `order`.
     fn ordered(value: &Value, order: &dyn Fn(&mut Vec<&String>)) -> Value {

@@ -1,14 +1,14 @@
-//! Parses and validates a list of steps that is sent to a running cluster of `trial serve`.
+//! Validates a list of steps that is sent to a running cluster of `trial serve`.
 
 use super::{destinations, settings, size, steps, worlds};
 use crate::base::control_plane::ControlPlane;
 use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::Names;
-use crate::scenarios::parse::{Parsed, not_json, parse};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Source};
 use crate::scenarios::step::Step;
+use crate::scenarios::syntax::parsed::Parsed;
 use crate::scenarios::words::Table;
 use kafka::collections::Collect;
 use kafka::era::Era;
@@ -16,7 +16,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
-const BEFORE: &str =
+pub const BEFORE: &str =
     r#"{"format": 2, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
 
 /// A list of steps for a running cluster.
@@ -33,10 +33,15 @@ impl Steps {
     pub fn text(&self) -> Cow<'_, str> {
         match self {
             Steps::Written(json) => json.into(),
-            Steps::Built(steps) => serde_json::to_string(steps).expect("steps serialize to JSON").into(),
+            Steps::Built(steps) => {
+                serde_json::to_value(steps).expect("steps serialize to JSON").to_string().into()
+            }
         }
     }
 }
+
+/// Parses a list of steps as the steps of a scenario file that begins with [`BEFORE`].
+pub type ParseList = fn(&str) -> Result<Parsed, Problem>;
 
 /// A validated list of steps.
 pub(in crate::scenarios) struct Posted {
@@ -50,6 +55,7 @@ pub(in crate::scenarios) struct Posted {
 /// which [`missing_topic`] checks when the step is due.
 pub(in crate::scenarios) fn read(
     steps: &Steps,
+    parse_list: ParseList,
     scenario: &Scenario,
     era: &Era,
     names: &mut Names,
@@ -75,18 +81,8 @@ pub(in crate::scenarios) fn read(
     }
 }
 
-/// Parses a list of steps as the steps of a scenario file that begins with [`BEFORE`].
-fn parse_list(json: &str) -> Result<Parsed, Problem> {
-    serde_json::from_str::<serde::de::IgnoredAny>(json)
-        .map_err(|error| not_json(&Source::of("steps", json), &error))?;
-    if !json.trim_start().starts_with('[') {
-        return Err(Problem::new("expected a list of steps").help(r#"for example: [{"kill": "broker-1"}]"#));
-    }
-    parse(Source::of("steps", &format!("{BEFORE}{json}}}"))).map_err(|problem| in_list(problem, json))
-}
-
-/// Moves the position of a problem from the file of [`parse_list`] to the list `json` itself.
-fn in_list(problem: Problem, json: &str) -> Problem {
+/// Moves the position of a problem from the file that a [`ParseList`] reads to the list `json` itself.
+pub fn in_list(problem: Problem, json: &str) -> Problem {
     let bytes = problem.place.as_ref().map_or(0..0, |place| place.bytes.clone());
     let [start, end] = [bytes.start, bytes.end].map(|at| at.saturating_sub(BEFORE.len()).min(json.len()));
     Problem { more: Box::default(), ..problem }.at(&Source::of("steps", json), start..end)

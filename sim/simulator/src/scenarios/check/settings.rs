@@ -13,7 +13,7 @@ use crate::scenarios::names::{ClientKind, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::slips;
+use crate::scenarios::syntax::slips;
 use crate::scenarios::words::{Setting, Table};
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConfigProblem};
 use kafka::config::{ConsumerConfig, LogDirsConfig, ProducerConfig, TopicConfig};

@@ -152,9 +152,9 @@ impl Size {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenarios::parse::parse;
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
+    use trial::scenarios::text::parse::parse;
 
     fn refused(cluster: &str, steps: &str) -> String {
         let text = format!(

@@ -11,27 +11,22 @@
 //! Two errors can be detected only during the run: a role such as `leader of orders-0` that no node has when it is
 //! used, and a condition that is never met.
 
-use super::effects;
 use super::given::CAUSED_BY_SET;
 use super::members::check_client;
 use super::mentions::{broker_at, partition_at, value as produced};
-use super::steps;
-use super::{destinations, settings, size, worlds};
+use super::{destinations, effects, mistakes, settings, size, steps, variations, worlds};
 use crate::observers::checkers::PROPERTIES;
 use crate::scenarios::cluster::{Controllers, TopicSpec};
 use crate::scenarios::eras::{self, Override};
 use crate::scenarios::file::{Batches, Scenario, Verdict};
 use crate::scenarios::given::{self, Given};
-use crate::scenarios::limits::CLIENT_NUMBER;
-use crate::scenarios::limits::{BROKER_ID, PARTITIONS};
+use crate::scenarios::limits::{BROKER_ID, CLIENT_NUMBER, PARTITIONS};
 use crate::scenarios::names::{ClientKind, Names};
 use crate::scenarios::order;
-use crate::scenarios::parse::Parsed;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Positions, Source};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::mistakes;
-use crate::scenarios::what_if;
+use crate::scenarios::syntax::parsed::Parsed;
 use kafka::collections::Collect;
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
@@ -187,7 +182,7 @@ fn validate_for(
     }
     for (index, change) in scenario.what_if.iter().enumerate() {
         let path = Path::default().key("what_if").index(index);
-        what_if::changed(&parsed, change).map_err(|problem| place(&parsed, (path, problem)))?;
+        variations::changed(&parsed, change).map_err(|problem| place(&parsed, (path, problem)))?;
     }
     if !given.is_empty() {
         let mut changed = (*scenario).clone();

@@ -3,7 +3,7 @@
 use super::effects::first_step_without_effect;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::run::ONLY_A_WARNING;
-use crate::scenarios::text::format::migration_note;
+use crate::scenarios::syntax::format::migration_note;
 use crate::scenarios::validate::ValidScenario;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;

@@ -7,13 +7,14 @@
 //! The doc comment of each field is shown to users in the schema and in the reference pages.
 
 use crate::observers::checkers::PROPERTIES;
+use crate::scenarios::check::variations::WhatIf;
 use crate::scenarios::cluster::Cluster;
 use crate::scenarios::problem::near;
 use crate::scenarios::step::Step;
 use crate::scenarios::strict::{is_default, objects, words};
-use crate::scenarios::text::{aliases, format, spelling};
-use crate::scenarios::what_if::WhatIf;
+use crate::scenarios::syntax::{aliases, format};
 use crate::scenarios::words::Table;
+use crate::search::causes::executor::Executor;
 use kafka::rules::original_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
@@ -224,6 +225,31 @@ impl Batches {
 }
 
 impl Scenario {
+    /// Returns a scenario in which every other key has its default, and which has no verdicts.
+    pub(crate) fn without_steps(title: String, cluster: Cluster) -> Scenario {
+        Scenario {
+            schema: None,
+            title,
+            lesson: None,
+            about: Vec::new(),
+            read: Vec::new(),
+            cluster,
+            seed: None,
+            ties: Ties::default(),
+            phases: Phases::default(),
+            may_miss: false,
+            rules: Table::default(),
+            in_force: Vec::new(),
+            steps: Vec::new(),
+            what_if: Vec::new(),
+            sees: Vec::new(),
+            told: None,
+            trace: None,
+            verdicts: Table::default(),
+            not_since: Table::default(),
+        }
+    }
+
     /// Returns whether the timers of the simulated processes start from zero or at a random point in a run with `seed`.
     /// The file's `phases` key decides this for seed 0 and for the file's own seed. With any other seed, the timers
     /// start at a random point (`Drawn`).
@@ -363,22 +389,23 @@ impl JsonSchema for Verdict {
 objects!(Broken);
 words!(DeclaredLoss, Phases, Ties);
 
-/// Returns the JSON Schema of scenario files.
-pub fn schema() -> String {
-    let mut schema = Schema::try_from(strict_schema()).expect("the schema is a JSON object");
-    spelling::widen(&mut schema);
-    // Scenario files may contain comments and trailing commas. These two schema keywords tell the JSON editor of Visual
-    // Studio Code to accept them.
-    for keyword in ["allowComments", "allowTrailingCommas"] {
-        schema.insert(keyword.to_owned(), true.into());
-    }
-    serde_json::to_string_pretty(&schema).expect("a schema is JSON") + "\n"
-}
-
 /// Returns a JSON Schema of scenario files that is stricter than the parser. It rejects numbers and booleans in quotes,
 /// and keywords in a different letter case. Like the parser, it accepts the aliases of keywords.
-pub(in crate::scenarios) fn strict_schema() -> serde_json::Value {
+pub fn strict_schema() -> serde_json::Value {
     let mut schema = schemars::schema_for!(Scenario).to_value();
     aliases::add_to_schema(&mut schema);
     schema
+}
+
+/// Returns the number of steps in a scenario, including those inside a `when`. Remarks, questions and answers only add
+/// text, and are not counted.
+pub fn executed_steps(scenario: &Scenario) -> usize {
+    fn count(step: &Step) -> usize {
+        match step.bare() {
+            Step::Say(_) | Step::Ask(_) | Step::Answer(_) | Step::Show(_) | Step::Introduce(_) => 0,
+            Step::When(when) => 1 + when.steps.iter().map(count).sum::<usize>(),
+            _ => 1,
+        }
+    }
+    scenario.steps.iter().map(count).sum()
 }

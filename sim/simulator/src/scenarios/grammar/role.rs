@@ -3,7 +3,7 @@
 use super::words::{Many, Partition};
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name};
 use crate::scenarios::problem::near;
-use crate::scenarios::text::spelling::any_case;
+use crate::scenarios::syntax::strict::any_case;
 use kafka::ids::TopicPartition;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor, value};

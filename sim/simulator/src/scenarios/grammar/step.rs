@@ -5,8 +5,8 @@ pub use super::forms::{AcksWord, Sentence, StartWord};
 pub use crate::scenarios::verbs::Kind;
 pub use crate::scenarios::verbs::*;
 
-use crate::scenarios::text::aliases::Scope;
-use crate::scenarios::text::tagged::{self, Tagged};
+use crate::scenarios::syntax::aliases::Scope;
+use crate::scenarios::syntax::tagged::{self, Tagged};
 use schemars::{Schema, json_schema};
 use serde::de::{self, Deserializer, MapAccess, Visitor};
 use serde::ser::{Serialize, Serializer};

@@ -5,7 +5,7 @@
 //! [`crate::scenarios::validate`].
 
 use crate::scenarios::limits::LONGEST_JUMP;
-use crate::scenarios::text::spelling::any_case;
+use crate::scenarios::syntax::strict::any_case;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

@@ -125,10 +125,10 @@ fn entries(committed_log: &CommittedLog) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::parse::parse;
     use crate::scenarios::run::{first_era, run_within};
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
+    use trial::scenarios::text::parse::parse;
 
     #[test]
     fn a_run_ends_when_its_memory_is_spent() {

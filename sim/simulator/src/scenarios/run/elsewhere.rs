@@ -2,7 +2,7 @@
 //! an event may matter only in some Kafka releases, so the scenario is rerun in the other releases that its file lists.
 
 use super::{Budget, RunResult, Unmet, run_within};
-use crate::scenarios::compare::fits;
+use crate::scenarios::run::compare::fits;
 use crate::scenarios::validate::ValidScenario;
 use kafka::era::Era;
 

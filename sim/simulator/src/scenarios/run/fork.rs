@@ -194,7 +194,7 @@ impl Fork {
     /// - If one has a condition on consumed records or on a transactional call's result, the other must have one too.
     ///
     /// The last two points matter because a run tracks the state for those conditions only if its scenario uses them.
-    pub(crate) fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
+    pub fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
         let watched = |scenario: &Scenario| {
@@ -209,7 +209,7 @@ impl Fork {
     }
 
     /// Returns whether a scenario's `condition` is true of the simulation state saved in this snapshot.
-    pub(crate) fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
+    pub fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)
     }

@@ -27,7 +27,7 @@ use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-pub use posted::Steps;
+pub use posted::{BEFORE, ParseList, Steps, in_list};
 
 /// The first segment of the JSON path of a step that was posted to the run. The next segments are the id of the
 /// step's list, the start of that list's text, and the step's index.
@@ -106,6 +106,8 @@ pub struct Start<'a> {
     pub date_millis: i64,
     /// Called on the cluster before it starts.
     pub prepare: &'a dyn Fn(&mut World),
+    /// The parser for the lists of steps that are posted as text. It belongs to the package `trial`.
+    pub parse_list: ParseList,
 }
 
 /// A run whose owner handles the events. The owner repeats these calls:
@@ -119,6 +121,7 @@ pub struct LiveRun<'a> {
     lists: Vec<List>,
     /// The posted lists that have not begun yet, each with its id.
     posted: VecDeque<(u64, Steps)>,
+    parse_list: ParseList,
     /// When a list or the feed continues at the latest. `None` if they must continue now.
     waits_until: Option<Time>,
     /// When the last step of the scenario file has ended.
@@ -204,6 +207,7 @@ impl<'a> LiveRun<'a> {
             seed: start.seed,
             lists,
             posted: VecDeque::new(),
+            parse_list: start.parse_list,
             waits_until: None,
             file_steps_ended: None,
         })
@@ -270,7 +274,7 @@ impl<'a> LiveRun<'a> {
     fn continue_lists(&mut self) -> Time {
         let runner = &mut self.runner;
         while let Some((id, steps)) = self.posted.pop_front() {
-            match runner.accept(id, &steps) {
+            match runner.accept(id, &steps, self.parse_list) {
                 Ok(list) => self.lists.push(list),
                 Err(problem) => {
                     let outcome = Err(ListError::Invalid(problem));
@@ -428,13 +432,13 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn accept(&mut self, id: u64, posted: &Steps) -> Result<List, Problem> {
+    fn accept(&mut self, id: u64, posted: &Steps, parse_list: ParseList) -> Result<List, Problem> {
         let names = self.extended_names.as_mut().expect("a live run has its own names");
         names.message_rules = self.message_rules.iter().filter_map(|(name, _)| name.clone()).collect_set();
         names.has_service = true;
         let metadata = self.world.nodes.control_plane();
         let posted::Posted { steps, unused } =
-            posted::read(posted, self.ready.scenario(), self.era, names, metadata)?;
+            posted::read(posted, parse_list, self.ready.scenario(), self.era, names, metadata)?;
         let text = posted.text().split_whitespace().collect::<Vec<_>>().join(" ");
         let path = Path::default().key(POSTED).index(id as usize).key(&abbreviated(&text, QUOTED));
         names.steps(&steps, &path).map_err(|(_, problem)| problem)?;

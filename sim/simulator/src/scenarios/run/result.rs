@@ -3,10 +3,12 @@
 use super::ONLY_A_WARNING;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::audit::Audit;
+use crate::observers::checkers::client_side::duplicates_and_disorder;
 use crate::scenarios::file::Verdict;
 use crate::scenarios::problem::Problem;
 use crate::simulation::World;
 use crate::simulation::figures::{Experience, Figures};
+use kafka::collections::SharedSort;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
@@ -170,4 +172,13 @@ impl From<Box<Aborted>> for Problem {
     fn from(aborted: Box<Aborted>) -> Problem {
         aborted.in_full()
     }
+}
+
+/// Returns what [`compared_by`] returns, for a run whose [`Experience`] is already computed.
+pub fn numbers(result: &RunResult, experience: &Experience) -> Vec<(&'static str, u64)> {
+    let (duplicates, disorder) = duplicates_and_disorder(&result.world.checks);
+    let mut numbers = result.figures.numbers();
+    numbers.extend(experience.numbers());
+    numbers.extend([("duplicates", duplicates), ("records out of order", disorder)]);
+    numbers
 }

@@ -145,9 +145,9 @@ impl Clone for Stepper<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenarios::parse::parse;
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
+    use trial::scenarios::text::parse::parse;
 
     const SCENARIO: &str = r#"{
       "title": "Steps that refer to each other",

@@ -21,7 +21,7 @@ use crate::observers::trace::entry::Voice;
 use crate::scenarios::file::{Scenario, Ties};
 use crate::scenarios::source::Path;
 use crate::scenarios::step::Step;
-use crate::scenarios::text::aliases::Scope;
+use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::words::Span;
 use kafka::collections::SharedSort;
 use kafka::command::{ClientError, Delivery, TransactionCall};

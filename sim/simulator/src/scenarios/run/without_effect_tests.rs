@@ -1,7 +1,6 @@
 //! Tests of the detection of scenario steps that have no effect. Each test uses a small scenario.
 
 use crate::scenarios::observe::ClusterView;
-use crate::scenarios::parse::parse;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{RunResult, run, run_regardless};
 use crate::scenarios::source::Source;
@@ -9,6 +8,7 @@ use crate::scenarios::validate::{ValidScenario, validate, validate_with};
 use crate::scenarios::words::Role;
 use crate::scenarios::write::write;
 use kafka::ids::TopicPartition;
+use trial::scenarios::text::parse::parse;
 
 /// Builds the text of a test scenario file with the given steps. The first step is on line 2, so that tests can
 /// identify steps by line number.

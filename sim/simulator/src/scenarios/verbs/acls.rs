@@ -7,7 +7,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::{is_default, objects};
+use crate::scenarios::syntax::strict::{is_default, objects};
 use crate::scenarios::words::Many;
 use kafka::command::NodeCommand;
 use kafka::security::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};

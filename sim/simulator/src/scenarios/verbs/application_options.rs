@@ -10,7 +10,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::{objects, words};
-use crate::scenarios::text::json;
+use crate::scenarios::syntax::json;
 use crate::scenarios::words::{Many, Span};
 use kafka::consumer::application::{AfterException, ApplicationBehaviour, Commits};
 use kafka::node::Purpose;

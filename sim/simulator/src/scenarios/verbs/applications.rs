@@ -14,7 +14,7 @@ use crate::scenarios::run::traffic::Load;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{AcksWord, StartWord};
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Destination, Many, Partition, Role, Span};
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;

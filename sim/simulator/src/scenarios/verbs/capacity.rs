@@ -8,7 +8,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::{is_default, objects};
+use crate::scenarios::syntax::strict::{is_default, objects};
 use crate::scenarios::words::{Bandwidth, ByteSize, CpuTime, Many, Role, Span};
 use kafka::ids::NodeId;
 use kafka::time::Micros;

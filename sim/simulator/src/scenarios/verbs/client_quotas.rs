@@ -8,7 +8,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Setting, Table};
 use kafka::broker::ClientQuota;
 use kafka::collections::Collect;

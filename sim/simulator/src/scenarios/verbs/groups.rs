@@ -12,7 +12,7 @@ use crate::scenarios::problem::{Problem, list};
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::StartWord;
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::verbs::applications::describe_start;
 use crate::scenarios::words::{Many, Partition, Span};
 use kafka::client::topic_pattern::TopicPattern;

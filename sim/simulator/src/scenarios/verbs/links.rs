@@ -10,7 +10,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Many, Role, Span};
 use kafka::ids::NodeId;
 use schemars::JsonSchema;

@@ -10,7 +10,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Role, Span};
 use kafka::era::RELEASES;
 use kafka::messages::ApiKey;
@@ -251,7 +251,7 @@ impl Verb<Delay> for verb::Delay {
 
 impl Step {
     /// If a `release` step can end this step, returns the step's `as` key.
-    pub(in crate::scenarios) fn rule_name(&self) -> Option<&Option<String>> {
+    pub fn rule_name(&self) -> Option<&Option<String>> {
         match self {
             Step::Hold(messages) | Step::Drop(messages) => Some(&messages.name),
             Step::Delay(delay) => Some(&delay.name),

@@ -6,7 +6,7 @@ use super::expectation::{Dataset, Expectation, topic_named};
 use super::service::{HIGHEST_RATE, LONGEST_VALUE};
 use crate::base::markers::{LENGTHS, MOST_FEEDS, UUID_LENGTH, marker};
 use crate::base::part_name::PartName;
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Table;
 use crate::simulation::instances::{InstanceId, MOST_INSTANCES};
 use kafka::ids::Topic;

@@ -9,7 +9,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::strict::{objects, words};
+use crate::scenarios::syntax::strict::{objects, words};
 use crate::scenarios::words::{Many, Partition};
 use kafka::rules::{Rules, original_name};
 use schemars::JsonSchema;

@@ -9,7 +9,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
-use crate::scenarios::text::strict::{is_default, objects, words};
+use crate::scenarios::syntax::strict::{is_default, objects, words};
 use crate::scenarios::words::{Role, Setting};
 use kafka::command::NodeCommand;
 use kafka::ids::BrokerId;

@@ -8,7 +8,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::record_styles::Style;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::{is_default, objects, words};
+use crate::scenarios::syntax::strict::{is_default, objects, words};
 use crate::scenarios::words::{Jump, Many};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, Visitor};

@@ -13,7 +13,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Role, Span};
 use crate::simulation::instances::InstanceId;
 use crate::simulation::request_faults::{Action, ClientFault, Identity, Moment, RequestFault};

@@ -7,7 +7,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Span;
 use crate::simulation::instances::{InstanceFault, RESTART_DELAY};
 use crate::simulation::system::{Direction, ExchangeFault, Hit, Outage, Stage};

@@ -16,7 +16,7 @@ use crate::scenarios::run::feed::Feed;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::text::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Many, Setting, Span, Table};
 use crate::simulation::instances::{Expiring, InstanceId, MOST_INSTANCES};
 use crate::simulation::system::{Stage, SystemOrder};

@@ -11,7 +11,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::text::tagged;
+use crate::scenarios::syntax::tagged;
 use crate::scenarios::words::{Many, Span};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;

@@ -452,9 +452,9 @@ impl Verb<Transform> for verb::Transform {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenarios::parse::parse;
     use crate::scenarios::source::Source;
     use crate::scenarios::validate::validate;
+    use trial::scenarios::text::parse::parse;
 
     /// Validates a test scenario that has the given steps and a transactional producer. Returns the error message, or
     /// an empty string if the scenario is valid.

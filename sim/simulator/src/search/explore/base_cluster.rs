@@ -9,21 +9,18 @@
 //! 4. The scenario generator's summary of the cluster ([`Shape`]) is recomputed from the resulting cluster. If clients
 //!    have long timeouts, the end of the scenario is extended so that those timeouts can expire.
 
-use super::consumer_protocol;
 use super::draw::{Draws, Purpose};
 use super::profile::Profile;
 use super::settings::{CONSUMER, Shape, broker, millis};
-use super::{log, quorum, settings};
+use super::{consumer_protocol, log, quorum, settings};
 use crate::scenarios::cluster::{ClientSpec, Cluster, Disks, Network, TopicSpec};
 use crate::scenarios::file::{Scenario, Verdict};
 use crate::scenarios::given::{self, Given};
 use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::parse::{Parsed, parse};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::own_applications::OwnApplications;
-use crate::scenarios::source::Source;
 use crate::scenarios::step::Step;
-use crate::scenarios::text::json;
+use crate::scenarios::syntax::parsed::Parsed;
 use crate::scenarios::validate::{ValidScenario, validate};
 use crate::scenarios::words::{Many, Partition, Setting, Span, Table};
 use kafka::admin::placement::{BrokerMetadata, Start, assign_replicas};
@@ -34,7 +31,6 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use std::path::Path;
 
 /// The cluster and settings that the user gives as the basis for generated scenarios. By default the user gives
 /// neither, and both are generated randomly.
@@ -91,14 +87,6 @@ const GENERATED_WAIT: u64 = 25_000;
 const MAX_FINAL_WAIT: Micros = Micros::from_millis(500_000);
 
 impl Own {
-    /// Reads the cluster of a scenario file.
-    ///
-    /// # Errors
-    /// If the file is not valid for this release, or random scenarios cannot be generated for its cluster.
-    pub fn read(file: &str, era: &Era, profile: Profile) -> Result<Own, Problem> {
-        Own::of(parse(Source::read(Path::new(file))?)?, file, era, profile)
-    }
-
     /// Takes the cluster and the applications from a parsed scenario file. `file` is the file's path.
     ///
     /// # Errors
@@ -429,12 +417,8 @@ impl BaseCluster {
 
 /// Returns a scenario that has the given cluster and no steps.
 fn bare(cluster: Cluster, era: &Era) -> Scenario {
-    const NOTHING: &str =
-        r#"{ "title": "A cluster", "cluster": { "brokers": 1 }, "steps": [], "verdicts": {} }"#;
-    let mut scenario: Scenario = json::from_str(NOTHING).expect("the constant is a valid scenario");
-    scenario.cluster = cluster;
-    scenario.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
-    scenario
+    let verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
+    Scenario { verdicts, ..Scenario::without_steps("A cluster".to_owned(), cluster) }
 }
 
 /// Returns the value of the Kafka setting `name` in `settings`. If it is not set there, returns the Kafka release's
@@ -591,7 +575,7 @@ mod tests {
                 // The printed replay line must generate the same scenario again. This must work even if the name of the
                 // cluster file contains a space.
                 let line = question.line(seed, &generated).to_string();
-                let asked = crate::search::explore::line::read(&[line]).unwrap();
+                let asked = trial::search::explore::line_reading::read(&[line]).unwrap();
                 assert_eq!(asked.question.plan(seed).0.scenario, generated.scenario);
             }
         }

@@ -67,7 +67,7 @@ struct BurstState {
 }
 
 /// The inputs for generating the bursts of faults in a plan. A burst is a sequence of related faults on one partition.
-pub(crate) struct Bursts<'a> {
+pub struct Bursts<'a> {
     /// The source of the random values from which the bursts of faults are generated.
     pub draws: &'a Draws,
     /// The brokers, partitions and clients of the simulated cluster for which faults are generated.

@@ -26,7 +26,7 @@ use kafka::time::Micros;
 
 /// Chooses the kinds of faults that one trial may inject, as a random subset of `all`. Each kind in `all` has a weight,
 /// which is its relative probability of being chosen.
-pub(crate) fn kinds_among(draws: &Draws, all: &[(FaultKind, u32)]) -> Vec<(FaultKind, u32)> {
+pub fn kinds_among(draws: &Draws, all: &[(FaultKind, u32)]) -> Vec<(FaultKind, u32)> {
     let draw = draws.about(Purpose::Kinds, 0);
     // Most trials enable only a few kinds of faults, so that the same combination of faults occurs repeatedly within
     // one run. Some trials enable many kinds.
@@ -82,7 +82,7 @@ pub struct About {
 }
 
 /// A builder that generates the scenario steps of one random fault.
-pub(crate) struct FaultBuilder<'a> {
+pub struct FaultBuilder<'a> {
     pub(super) shape: &'a Shape,
     pub(super) draw: Draw,
     /// The name that this fault gives to its `hold`, `delay` or `drop` step, which intercepts network messages. A later
@@ -96,7 +96,7 @@ pub(crate) struct FaultBuilder<'a> {
 }
 
 /// The inputs for generating the individual faults (such as a network partition) of a plan.
-pub(crate) struct Faults<'a> {
+pub struct Faults<'a> {
     /// The source of the random values from which the faults are generated.
     pub draws: &'a Draws,
     /// The brokers, partitions and clients of the simulated cluster for which faults are generated.

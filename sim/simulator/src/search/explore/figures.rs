@@ -1,11 +1,11 @@
 //! The figures that a search reports beside its summary. A blind search has the worst client figures, each with the
 //! seed of its trial. A guided search has its progress and its unanalysed failures instead.
 
-use super::progress::Progress;
-use super::report::{number, trials};
+use super::progress::{Progress, trials};
 use crate::observers::trace::layout::{PAGE, table, wrapped};
-use crate::scenarios::report::numbers;
 use crate::scenarios::run::RunResult;
+use crate::scenarios::run::numbers;
+use crate::search::explore::progress::number;
 use crate::simulation::figures::GAINS;
 use kafka::collections::Collect;
 use serde::{Deserialize, Serialize};

@@ -6,9 +6,9 @@
 //! related faults, optional [`extensions`], and a final phase that heals the faults ([`heal`]). The [`profile`] selects
 //! the kinds of fault, [`budget`] limits how many machines may lose data, and [`draw`] supplies all random numbers.
 //!
-//! [`trial`] runs one generated scenario. [`search`] summarizes many runs, which may be split across processes
-//! ([`parts`]), and [`coverage`] counts what occurred in them. For a failing run, [`mod@line`] provides the command
-//! line that repeats it, and [`found`] writes its executed steps to a scenario file.
+//! [`trial`] runs one generated scenario. [`search`] summarizes many runs, and [`coverage`] counts what occurred
+//! in them. A process may run only one [`part`] of a search. For a failing run, [`mod@line`] provides the command line
+//! that repeats it.
 //!
 //! The module `guided` searches with feedback instead of generating every scenario anew.
 //!
@@ -22,12 +22,11 @@ mod consumer_protocol;
 mod controllers;
 pub mod coverage;
 pub mod draw;
-pub(crate) mod extensions;
+pub mod extensions;
 mod extras;
 pub mod faults;
 pub mod figures;
 mod final_checks;
-pub mod found;
 mod groups;
 #[cfg(feature = "cli")]
 pub mod guided;
@@ -37,12 +36,11 @@ mod load;
 mod log;
 mod metadata;
 mod own_applications;
-pub mod parts;
+pub mod part;
 pub mod plan;
 pub mod profile;
-pub(crate) mod progress;
+pub mod progress;
 mod quorum;
-pub mod report;
 pub mod search;
 pub mod settings;
 mod share;

@@ -9,9 +9,9 @@ use super::draw::{Draws, Purpose};
 use super::settings::{Shape, millis};
 use super::workload::Planned;
 use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::condition::Condition;
 use crate::scenarios::run::own_applications::{OwnApplications, values};
-use crate::scenarios::step::Step;
-use crate::scenarios::text::json;
+use crate::scenarios::step::{RecordValue, Step};
 use crate::scenarios::words::{Role, Span};
 use kafka::collections::Collect;
 use kafka::time::Micros;
@@ -91,12 +91,28 @@ pub(super) fn start(mut own: OwnApplications, window: Micros, steps: &mut Vec<St
 }
 
 /// Appends `~` to each of the `taken` values in generated steps and in their conditions.
-fn rename_values(steps: &mut Vec<Step>, taken: &BTreeSet<&String>) {
-    let generated: BTreeSet<&String> =
-        steps.iter().flat_map(values).filter(|it| taken.contains(it)).collect_set();
-    let mut json = serde_json::to_string(steps).expect("steps serialize to JSON");
-    for value in generated {
-        json = json.replace(&format!("\"{value}\""), &format!("\"{value}~\""));
+fn rename_values(steps: &mut [Step], taken: &BTreeSet<&String>) {
+    let rename = |value: &mut String| {
+        if taken.contains(&*value) {
+            value.push('~');
+        }
+    };
+    for step in steps {
+        match step.bare_mut() {
+            Step::Produce(produce) => {
+                if let Some(RecordValue::Text(value)) = &mut produce.value {
+                    rename(value);
+                }
+                produce.values.iter_mut().flatten().for_each(rename);
+            }
+            Step::When(when) => {
+                // A burst that waits for its own write has the only generated condition that names a record.
+                if let Condition::Acked(values) = &mut when.condition {
+                    values.0.iter_mut().for_each(rename);
+                }
+                rename_values(&mut when.steps, taken);
+            }
+            _ => {}
+        }
     }
-    *steps = json::from_str(&json).expect("generated values are plain words");
 }

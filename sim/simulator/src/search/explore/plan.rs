@@ -42,7 +42,7 @@ pub struct GeneratedPlan {
 }
 
 /// Generates the plan of a seed. Also returns the summary of its cluster.
-pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
+pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     let (era, profile, draws) = (&question.era, question.profile, Draws::new(seed));
     let (own_base, own) = question.base.with_applications().unzip();
     let base = own_base.as_ref().unwrap_or(&question.base);
@@ -88,14 +88,9 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
     last.splice(last.len() - 1..last.len() - 1, cleanup);
     steps.extend(repairs.into_iter().chain(last).chain(base.rest(&cluster, era)));
     heals_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
+    // The title is part of the hash in replay lines and corpora, so it must not be reworded.
+    let title = format!("Drawn: {era}, {profile}, seed {seed}");
     let scenario = Scenario {
-        schema: None,
-        // The title is part of the hash in replay lines and corpora, so it must not be reworded.
-        title: format!("Drawn: {era}, {profile}, seed {seed}"),
-        lesson: None,
-        about: Vec::new(),
-        read: Vec::new(),
-        cluster,
         seed: Some(seed),
         ties: Ties::Drawn,
         phases: question.phases,
@@ -103,12 +98,9 @@ pub(crate) fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape)
         rules: Table(question.rules.clone()),
         in_force,
         steps,
-        what_if: Vec::new(),
-        sees: Vec::new(),
-        told: None,
-        not_since: Table::default(),
         trace: Some(Vec::new()),
         verdicts: Table(vec![(era.to_string(), Verdict::default())]),
+        ..Scenario::without_steps(title, cluster)
     };
     (GeneratedPlan { scenario, kinds, heals_at }, shape)
 }

@@ -1,6 +1,5 @@
 //! The figures that show whether a guided search is still reaching new states, so that a user knows when to stop it.
 
-use super::report::{number, trials};
 use serde::{Deserialize, Serialize};
 
 /// The number of abstract states that a guided search has reached, and how many of them recently.
@@ -51,6 +50,24 @@ impl Progress {
             recent_trials = trials(self.recent_trials),
         )
     }
+}
+
+/// Formats a count of trials, such as "1 trial" or "2,000 trials".
+pub fn trials(count: u64) -> String {
+    if count == 1 { "1 trial".to_owned() } else { format!("{} trials", number(count)) }
+}
+
+/// Formats a number with thousands separators.
+pub fn number(count: u64) -> String {
+    let digits = count.to_string();
+    let mut text = String::new();
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
 }
 
 #[cfg(test)]

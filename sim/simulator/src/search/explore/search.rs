@@ -4,8 +4,8 @@
 use super::coverage::Coverage;
 use super::trial::{Outcome, Question};
 use crate::observers::checkers::memory::transactions::Count;
-use crate::search::shrink::executed_steps;
-use crate::search::why::fixing_changes::Cause;
+use crate::scenarios::file::executed_steps;
+use crate::search::causes::fixing_changes::Cause;
 use crate::simulation::World;
 use kafka::collections::Collect;
 use std::collections::BTreeMap;

@@ -74,7 +74,7 @@ pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) 
 }
 
 /// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
-pub(crate) fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     let (mut cluster, mut shape) = common_cluster(draws, era, profile);
     match profile {
         Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),

@@ -12,7 +12,7 @@
 //!   are `acks=1`, an unclean election, and too many brokers losing their page cache.
 //! - A partition has not recovered, but has a valid reason. For example, its whole ISR is down.
 
-pub use crate::search::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
+pub use crate::search::causes::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
 use super::base_cluster::BaseCluster;
 use super::coverage::{Coverage, Moves};
@@ -30,10 +30,10 @@ use crate::scenarios::file::{Phases, Scenario};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, Going, Onlooker, RunResult, go_until_recovered, in_progress, realise};
 use crate::scenarios::validate::ValidScenario;
-use crate::search::why::case::{Case, cleans_up};
-use crate::search::why::causes::{Attribution, causes};
-use crate::search::why::only_known::unless_fixed;
-use crate::search::why::search::Judge;
+use crate::search::causes::attribution::{Attribution, causes};
+use crate::search::causes::case::{Case, cleans_up};
+use crate::search::causes::only_known::unless_fixed;
+use crate::search::causes::search::Judge;
 use crate::simulation::World;
 use kafka::era::Era;
 use std::collections::{BTreeMap, BTreeSet};
@@ -466,7 +466,7 @@ mod tests {
         }
         assert!(summary.records.0 > 0, "there was something to write");
         assert_eq!((summary.records.1, summary.silent), (0, 3));
-        let text = super::super::report::summary(&summary, 1);
+        let text = trial::search::explore::report::summary(&summary, 1);
         assert!(text.contains("NOTHING WAS WRITTEN in any trial"), "{text}");
     }
 }

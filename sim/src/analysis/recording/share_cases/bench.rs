@@ -1,6 +1,7 @@
 //! A simulated cluster of one broker, on which the actions of a share case are played.
 
 use super::case::{Acknowledged, Action, Kind, MOST_RECORDS, RecordedShareCase};
+use crate::scenarios::text::parse::read_text;
 use kafka::command::{MemberCommand, NodeCommand, ProducerRecord, SendId};
 use kafka::consumer::share::ShareConsumer;
 use kafka::error::ErrorCode;
@@ -15,7 +16,6 @@ use kafka::time::Micros;
 use serde_json::{Value, json};
 use simulator::base::nodes::Process;
 use simulator::engine::kernel::ExternalEvent;
-use simulator::scenarios::parse::read_text;
 use simulator::scenarios::plan::plan;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::run::stepper::Stepper;

@@ -9,13 +9,13 @@ mod case;
 
 use super::nulls::without_nulls;
 use super::share_cases::case::{Action, RecordedShareCase, Step};
+use crate::scenarios::text::parse::not_json;
 use bench::Bench;
 use kafka::messages::ApiKey;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
 use simulator::scenarios::eras;
-use simulator::scenarios::parse::not_json;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::{Path, Positions, Source};
 use std::sync::Arc;

@@ -8,21 +8,21 @@ mod clients;
 
 use super::journal::Journal;
 use super::snapshot::Snapshot;
+use crate::scenarios::text::parse::parse;
 use clients::Clients;
 use kafka::coordinator::is_internal;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use serde_json::{Map, Value, json};
 use simulator::base::nodes::is_external_name;
-use simulator::scenarios::parse::parse;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::Going;
 use simulator::scenarios::run::live::Observed;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::write::write;
-use simulator::search::why::case::Case;
-use simulator::search::why::failure::Failure;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 

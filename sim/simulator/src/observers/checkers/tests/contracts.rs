@@ -2,10 +2,9 @@
 
 use crate::base::facts::EventId;
 use crate::observers::checkers::exchanges::{Exchange, Required, add_demands};
-use crate::scenarios::parse::parse;
 use crate::scenarios::run::Budget;
 use crate::scenarios::source::Source;
-use crate::search::why::case::Case;
+use crate::search::causes::case::Case;
 use crate::simulation::World;
 use kafka::era::Era;
 use kafka::error::KafkaError;
@@ -18,6 +17,7 @@ use kafka::messages::{Request, Response};
 use kafka::node::{Effect, ReplyTo};
 use kafka::time::Micros;
 use std::collections::BTreeSet;
+use trial::scenarios::text::parse::parse;
 
 const SCENARIO: &str = r#"{ "title": "All kinds of clients, and a change of the ISR and of the controller",
   "cluster": { "brokers": 3, "controllers": 3,

@@ -27,15 +27,14 @@ mod corpus;
 mod replicas;
 mod root;
 mod run;
+pub mod saved;
 mod search;
 mod states;
-mod store;
 #[cfg(test)]
 mod tests;
 mod triage;
 
 pub use search::GuidedSearch;
-pub use store::Store;
 
 use super::draw::{Draw, Draws};
 

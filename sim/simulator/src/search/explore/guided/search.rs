@@ -8,12 +8,12 @@ use super::root::Root;
 use super::states::Area;
 use super::triage::{Triage, analyse, rerun};
 use crate::scenarios::run::in_progress::begin_trial;
+use crate::search::causes::executor::Executor;
 use crate::search::explore::draw::Draws;
-use crate::search::explore::parts;
+use crate::search::explore::part as place;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::progress::Progress;
 use crate::search::explore::trial::{Outcome, Question};
-use crate::search::why::executor::Executor;
 use kafka::collections::SharedSort;
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ const FAILURE_PENALTY: u32 = 8;
 pub struct GuidedSearch<'a> {
     question: &'a Question,
     /// The number of the first trial of the whole search, and this process's share of the search.
-    numbering: (u64, parts::Part),
+    numbering: (u64, place::Part),
     pub(super) corpus: Corpus,
     triage: Triage,
     /// For each property, the shortest failure whose analysis was abandoned, or was skipped although the established
@@ -56,7 +56,7 @@ pub struct GuidedSearch<'a> {
 
 impl<'a> GuidedSearch<'a> {
     /// Prepares one part of a search whose first trial has the number `first`.
-    pub fn new(question: &'a Question, first: u64, part: parts::Part) -> GuidedSearch<'a> {
+    pub fn new(question: &'a Question, first: u64, part: place::Part) -> GuidedSearch<'a> {
         GuidedSearch {
             question,
             numbering: (first, part),
@@ -76,18 +76,18 @@ impl<'a> GuidedSearch<'a> {
         self.numbering.0
     }
 
-    pub(super) fn question(&self) -> &'a Question {
+    pub fn question(&self) -> &'a Question {
         self.question
     }
 
     /// Returns the number of the first trial that no part has run, if all parts have come as far as this one.
-    pub(super) fn next_trial(&self) -> u64 {
+    pub fn next_trial(&self) -> u64 {
         let (first, part) = self.numbering;
         first.saturating_add(self.trials * part.of)
     }
 
     /// Makes a search that has not started skip the trial numbers below `number`. Each part keeps its own numbers.
-    pub(super) fn skip_to(&mut self, number: u64) {
+    pub fn skip_to(&mut self, number: u64) {
         let (first, part) = &mut self.numbering;
         *first = first.wrapping_add(number.saturating_sub(*first).div_ceil(part.of).wrapping_mul(part.of));
     }

@@ -7,20 +7,20 @@ use super::run::{GuidedPlan, Run};
 use super::search::GuidedSearch;
 use super::states::{Area, Moment};
 use crate::scenarios::file::Scenario;
-use crate::scenarios::parse::parse;
 use crate::scenarios::run::realise;
 use crate::scenarios::source::Source;
 use crate::scenarios::validate::validate;
 use crate::scenarios::write::write;
+use crate::search::causes::executor::Alone;
 use crate::search::explore::draw::Draws;
-use crate::search::explore::parts::Part;
+use crate::search::explore::part::Part;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::trial::{BUDGET, Question};
-use crate::search::why::executor::Alone;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use trial::scenarios::text::parse::parse;
 
 /// Returns a question for each profile in an old, a middle and the newest release, where the profile exists.
 fn questions() -> impl Iterator<Item = Question> {
@@ -136,10 +136,11 @@ fn an_aged_group_loses_its_offsets_only_in_an_old_release() {
 fn a_corpus_that_has_used_the_largest_trial_number_is_not_continued() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let question = Question::read("3.9", &[], "elections", &[]).expect("the profile exists");
-    let store = super::Store::open(directory.path(), Part::WHOLE).expect("the directory is writable");
+    let store = trial::search::explore::corpus_store::Store::open(directory.path(), Part::WHOLE)
+        .expect("the directory is writable");
     let new = || GuidedSearch::new(&question, u64::MAX, Part::WHOLE);
     let mut search = new();
-    search.run_batches(1, &crate::search::why::executor::Alone, &|| false);
+    search.run_batches(1, &crate::search::causes::executor::Alone, &|| false);
     store.save(&search).expect("the file can be written");
     let problem = store.restore(&mut new()).expect_err("no trial number is left");
     assert!(problem.to_string().contains("largest trial number"), "{problem}");

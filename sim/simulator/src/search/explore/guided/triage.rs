@@ -16,12 +16,12 @@ use super::batch::Candidate;
 use crate::scenarios::run::{RunResult, seed_of};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::write::write;
+use crate::search::causes::attribution::causes_within;
+use crate::search::causes::case::Case;
+use crate::search::causes::fixing_changes::Cause;
+use crate::search::causes::known::Known;
 use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{BUDGET, Outcome, Question};
-use crate::search::why::case::Case;
-use crate::search::why::causes::causes_within;
-use crate::search::why::fixing_changes::Cause;
-use crate::search::why::known::Known;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The estimated cost of an analysis, as a multiple of the events of the failing run.

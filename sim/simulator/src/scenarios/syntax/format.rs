@@ -1,0 +1,180 @@
+//! The format number of scenario files (`"format": 2`), and the migration of older files.
+//!
+//! | format | effect of a `drop` step |
+//! |---|---|
+//! | 1 | the message is lost and its connection goes silent, but does not break |
+//! | 2 | the message is lost and its connection breaks |
+//!
+//! A [`Scenario`] in memory always has the current format. When a file of format 1 is read, each `drop` is replaced
+//! with a step that has the old effect. Files are always written in the current format.
+//!
+//! A file without a format number may have either format. If such a file uses `drop`, Trial runs it to find out. It is
+//! read as format 1 only if that format matches the file's expected results better than format 2 does.
+
+use super::aliases::{Keys, Scope};
+use super::parsed::Parsed;
+use super::tagged;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::source::{Path, Positions};
+use crate::scenarios::step::{Delay, Step};
+use crate::scenarios::words::Span;
+use kafka::time::Micros;
+use schemars::{Schema, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, DeserializeSeed, Deserializer, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::ser::{Serialize, Serializer};
+use std::fmt;
+
+/// The version of the scenario file format that Trial writes. It is also the newest version that Trial can read.
+pub const CURRENT: u64 = 2;
+
+/// The longest duration that a step could specify in version 1 of the scenario file format: 24 hours.
+const LONGEST_SPAN_OF_FORMAT_1: Micros = Micros(24 * 3600 * 1_000_000);
+
+/// The JSON key under which a scenario file states the version of its format.
+pub const KEY: &str = "format";
+
+pub fn unknown(number: u64) -> String {
+    let version = env!("CARGO_PKG_VERSION");
+    format!("this file uses scenario format {number}, but Trial {version} only reads formats 1 to {CURRENT}")
+}
+
+/// Calls `visit` on every step of a scenario, including the steps nested in `when` steps. Some steps are wrapped in
+/// `may_miss`, which allows a step to have no effect. For those, `visit` receives the inner step.
+pub fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
+    for step in steps {
+        match step.bare_mut() {
+            Step::When(when) => each_step(&mut when.steps, visit),
+            step => visit(step),
+        }
+    }
+}
+
+/// Converts scenario steps from version 1 of the file format to the current version. Returns whether any step changed.
+///
+/// In version 1, a `drop` step loses messages without breaking the connection. Each `drop` becomes one of these steps:
+/// - Normally it becomes a `hold` step, which keeps the messages from being delivered.
+/// - If a `release` step ends the `drop`, it becomes a `delay` step of 24 hours. A `hold` would be wrong here, because
+///   `release` delivers held messages.
+pub fn convert_from_format_1(steps: &mut [Step]) -> bool {
+    let mut released = Vec::new();
+    each_step(steps, &mut |step| {
+        if let Step::Release(name) = step {
+            released.push(name.clone());
+        }
+    });
+    let mut changed = false;
+    each_step(steps, &mut |step| {
+        let Step::Drop(messages) = step else { return };
+        let messages = messages.clone();
+        *step = match released.iter().any(|name| name == "all" || messages.name.as_ref() == Some(name)) {
+            true => Step::Delay(Delay::of(messages, Span(LONGEST_SPAN_OF_FORMAT_1))),
+            false => Step::Hold(messages),
+        };
+        changed = true;
+    });
+    changed
+}
+
+pub fn has_number(parsed: &Parsed) -> bool {
+    parsed.positions.exactly(&Path::default().key(KEY)).is_some()
+}
+
+/// Returns the warning that a scenario file without a `format` key was read as format version 1. Returns `None` if
+/// [`migrated`] did not convert the file.
+pub(in crate::scenarios) fn migration_note(parsed: &Parsed) -> Option<String> {
+    fn converted(steps: &[Step], path: &Path, positions: &Positions) -> Option<usize> {
+        steps.iter().enumerate().find_map(|(index, step)| match step.bare() {
+            Step::When(when) => converted(&when.steps, &path.index(index).key("when").key("do"), positions),
+            Step::Hold(_) | Step::Delay(_) => Some(positions.exactly(&path.index(index).name("drop"))?.start),
+            _ => None,
+        })
+    }
+    if has_number(parsed) {
+        return None;
+    }
+    let first = converted(&parsed.scenario.steps, &Path::default().key("steps"), &parsed.positions)?;
+    let (line, column) = parsed.source.line_and_column(first);
+    let file_name = &parsed.source.name;
+    Some(format!(
+        "note: {file_name}:{line}:{column}: this file has no format number (the `format` key). Trial reads it \
+         as format 1, because the results then match the file's expectations better. In format 1, a `drop` \
+         step loses messages without breaking the connection. To remove this note, add `\"format\": 1` before \
+         the file's title."
+    ))
+}
+
+/// Adds the `format` key, which gives the version of the file format, to the JSON Schema of scenario files.
+pub(in crate::scenarios) fn add_to_schema(schema: &mut Schema) {
+    let number = json_schema!({
+        "description": "The version of the scenario file format. Use 2 for new files. In version 2, a \
+             `drop` step loses messages and breaks the connection. In version 1, it does not break the connection.",
+        "type": "integer", "minimum": 1, "maximum": CURRENT
+    });
+    let properties = schema.get_mut("properties").and_then(|properties| properties.as_object_mut());
+    properties.expect("a scenario is an object").shift_insert(0, KEY.to_owned(), number.to_value());
+}
+
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(serde::Serialize)]
+        struct File<'a> {
+            format: u64,
+            #[serde(flatten, serialize_with = "Scenario::serialize")]
+            scenario: &'a Scenario,
+        }
+        File { format: CURRENT, scenario: self }.serialize(serializer)
+    }
+}
+
+impl<'de> de::Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct File;
+        impl<'de> Visitor<'de> for File {
+            type Value = Scenario;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object")
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Scenario, A::Error> {
+                let mut entries = WithoutNumber { map, number: None, keys: Keys::new(Scope::File) };
+                let mut scenario = Scenario::deserialize(MapAccessDeserializer::new(&mut entries))?;
+                if entries.number == Some(1) {
+                    convert_from_format_1(&mut scenario.steps);
+                }
+                Ok(scenario)
+            }
+        }
+        deserializer.deserialize_map(File)
+    }
+}
+
+/// A serde adapter that reads the top-level JSON object of a scenario file. It converts key aliases to the original key
+/// names. It also removes the `format` key, for which [`Scenario`] has no field. That key's value, the version of the
+/// file format, is stored in `number`.
+struct WithoutNumber<A> {
+    map: A,
+    number: Option<u64>,
+    keys: Keys,
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutNumber<A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.map.next_key::<String>()? {
+            if key != KEY {
+                let key = self.keys.original::<A::Error>(&key)?;
+                return seed.deserialize(key.into_deserializer()).map(Some);
+            }
+            tagged::once(&mut self.number, KEY, &mut self.map)?;
+            if let Some(number) = self.number.filter(|number| !(1..=CURRENT).contains(number)) {
+                return Err(A::Error::custom(unknown(number)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}

@@ -1,0 +1,525 @@
+//! The text of a scenario file, and the position of each value in it.
+//!
+//! 1. Before it is read, the file is checked: it must not be a directory or larger than [`FILE_BYTES`]. If it does not
+//!    exist, a built-in scenario with that name is used.
+//! 2. The file must be UTF-8 or UTF-16. The error for invalid UTF-8 gives the position of the first invalid byte. A
+//!    byte order mark is skipped.
+//! 3. [`Positions`] maps the path of every value (`steps[3].kill`) to its bytes, so that an error found after parsing
+//!    can show its line. It is meant for valid JSON, but tolerates any text.
+
+use super::aliases::is_plain_name;
+use crate::scenarios::builtin;
+use crate::scenarios::problem::{Problem, either, list, near};
+use std::fmt;
+use std::io::ErrorKind;
+use std::ops::Range;
+use std::path::Path as FilePath;
+use std::sync::{Arc, OnceLock};
+
+/// The maximum size of a scenario file in bytes.
+use crate::scenarios::limits::FILE_BYTES;
+
+/// The name and text of an input file.
+#[derive(Debug)]
+pub struct Source {
+    /// The file name, as given on the command line.
+    pub name: String,
+    /// The contents of the file.
+    pub text: String,
+}
+
+/// The start of every session file. The format number and Trial's version follow on the same line.
+pub const SESSION_MAGIC: &str = "trial-session ";
+
+impl Source {
+    /// Reads a scenario file.
+    ///
+    /// # Errors
+    /// If the file cannot be read, is a directory, is too large, or is not valid UTF-8 or UTF-16.
+    pub fn read(path: &FilePath) -> Result<Arc<Source>, Problem> {
+        Source::read_as(path, "scenario", FILE_BYTES)
+    }
+
+    /// Reads a file of at most `largest` bytes. `kind` names the type of file in error messages.
+    ///
+    /// # Errors
+    /// In the same cases as [`Source::read`].
+    pub fn read_as(path: &FilePath, kind: &str, largest: u64) -> Result<Arc<Source>, Problem> {
+        Source::read_with(path, kind, largest, None)
+    }
+
+    /// Reads a file like [`Source::read_as`]. A file that is neither UTF-8 nor UTF-16 is decoded with `other_encoding`,
+    /// if that is given.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn read_with(
+        path: &FilePath,
+        kind: &str,
+        largest: u64,
+        other_encoding: Option<fn(&[u8]) -> String>,
+    ) -> Result<Arc<Source>, Problem> {
+        if path.as_os_str().is_empty() {
+            return Err(Problem::new("the file name is empty").help(format!("expected a {kind} file")));
+        }
+        let path = &builtin::locate(path);
+        let name = path.display().to_string();
+        if kind == "scenario"
+            && let Some(problem) = chapter_instead_of_scenario(path)
+        {
+            return Err(problem);
+        }
+        let metadata = match std::fs::metadata(path) {
+            Ok(metadata) => metadata,
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(cannot_read(&name, &error)),
+            Err(error) => {
+                return match builtin::text(path) {
+                    Some(text) => Ok(Source::of(&name, text)),
+                    None if kind == "scenario" => {
+                        Err(cannot_read(&name, &error).help(suggest_built_in(&name)))
+                    }
+                    None => Err(cannot_read(&name, &error)),
+                };
+            }
+        };
+        if metadata.is_dir() {
+            return Err(Problem::new(format!("{name} is a directory; expected a {kind} file")));
+        }
+        let mut bytes = Vec::new();
+        // A pipe or device reports no size in advance, so the file size limit is enforced while reading.
+        let file = std::fs::File::open(path).map_err(|error| cannot_read(&name, &error))?;
+        std::io::Read::read_to_end(&mut std::io::Read::take(file, largest + 1), &mut bytes)
+            .map_err(|error| cannot_read(&name, &error))?;
+        if bytes.starts_with(SESSION_MAGIC.as_bytes()) {
+            return Err(Problem::new(format!("{name} is a session file; expected a {kind} file"))
+                .help("`trial replay`, `view`, `why` and `shrink` read session files"));
+        }
+        if bytes.len() as u64 > largest {
+            let size = if metadata.is_file() { format!(": {} bytes", metadata.len()) } else { String::new() };
+            return Err(Problem::new(format!("{name} is too large for a {kind}{size}"))
+                .help(format!("the file size limit is {largest} bytes")));
+        }
+        if let Some(units) = utf_16(&bytes) {
+            let odd = (bytes.len() % 2 == 1).then_some(Err(()));
+            let text = char::decode_utf16(units)
+                .map(|one| one.map_err(drop))
+                .chain(odd)
+                .collect::<Result<String, ()>>();
+            return text.map(|text| Source::of(&name, &text)).map_err(|()| {
+                Problem::new(format!("{name} looks like a UTF-16 file, but is not valid UTF-16"))
+                    .help("is the file truncated? Save it as UTF-8")
+            });
+        }
+        match String::from_utf8(bytes) {
+            Ok(text) => Ok(Source::of(&name, &text)),
+            Err(error) => {
+                if let Some(decode) = other_encoding {
+                    return Ok(Source::of(&name, &decode(error.as_bytes())));
+                }
+                let offset = error.utf8_error().valid_up_to();
+                let bytes = error.into_bytes();
+                let text = String::from_utf8_lossy(&bytes[..offset]).into_owned();
+                let source = Source { name, text };
+                let (line, column) = source.line_and_column(offset);
+                let (file_name, byte_value) = (&source.name, bytes[offset]);
+                Err(Problem::new(format!(
+                    "{file_name}:{line}:{column}: byte {offset} (0x{byte_value:02x}) is not valid UTF-8"
+                ))
+                .help(format!("a {kind} file must be encoded in UTF-8 or UTF-16")))
+            }
+        }
+    }
+
+    /// Creates an input file called `name` from a text in memory, without reading the disk. A leading byte order mark
+    /// is removed.
+    pub fn of(name: &str, text: &str) -> Arc<Source> {
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        Arc::new(Source { name: name.to_owned(), text: text.to_owned() })
+    }
+
+    /// Returns a hash of the scenario file's contents. The output of a run shows this hash to identify the file.
+    pub fn hash(&self) -> u64 {
+        xxhash_rust::xxh3::xxh3_64(self.text.as_bytes())
+    }
+
+    /// Returns the line and column of a byte position. Both start at 1, and columns count characters.
+    pub fn line_and_column(&self, byte: usize) -> (usize, usize) {
+        let mut byte = byte.min(self.text.len());
+        while !self.text.is_char_boundary(byte) {
+            byte -= 1;
+        }
+        let before = &self.text[..byte];
+        let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;
+        let start = before.rfind('\n').map_or(0, |newline| newline + 1);
+        (line, before[start..].chars().count() + 1)
+    }
+
+    /// Returns the text of a line. Line numbers start at 1.
+    pub fn line(&self, number: usize) -> &str {
+        self.text.lines().nth(number - 1).unwrap_or_default()
+    }
+
+    /// Converts a serde_json position to a byte offset. Lines start at 1, and columns count bytes, with 0 before the
+    /// first byte.
+    pub fn byte_of(&self, line: usize, column: usize) -> usize {
+        let start: usize =
+            self.text.split_inclusive('\n').take(line.saturating_sub(1)).map(|line| line.len()).sum();
+        (start + column).min(self.text.len())
+    }
+}
+
+/// Returns the UTF-16 code units of a file's bytes, or `None` if the file is not UTF-16. Windows tools often write this
+/// encoding. It is detected by a byte order mark, or by a zero byte in the first character, which in JSON is always
+/// ASCII.
+fn utf_16(bytes: &[u8]) -> Option<impl Iterator<Item = u16> + '_> {
+    let big = match *bytes.first_chunk::<2>()? {
+        [0xff, 0xfe] => false,
+        [0xfe, 0xff] => true,
+        [one, 0] if one > 0 => false,
+        [0, one] if one > 0 => true,
+        _ => return None,
+    };
+    let pairs = bytes.chunks_exact(2).map(|pair| [pair[0], pair[1]]);
+    Some(pairs.map(move |pair| if big { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }))
+}
+
+fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
+    match error.kind() {
+        ErrorKind::NotFound => Problem::new(format!("{name}: there is no such file")),
+        _ => Problem::new(format!("{name} cannot be read: {error}")),
+    }
+}
+
+/// Returns the error for a path that names a chapter of built-in scenarios, or `None` for any other path.
+fn chapter_instead_of_scenario(path: &FilePath) -> Option<Problem> {
+    const MOST_LISTED: usize = 12;
+    let chapter = path.strip_prefix(builtin::SCENARIOS).ok()?.to_str().filter(|name| !name.is_empty())?;
+    let files = builtin::below(path);
+    let all = builtin::scenarios().map(|(name, _)| name);
+    let mut stories: Vec<&str> = all.filter(|name| files.contains(&builtin::path_of(name))).collect();
+    if stories.is_empty() || path.is_file() {
+        return None;
+    }
+    let count = stories.len();
+    stories.truncate(MOST_LISTED);
+    let problem = Problem::new(format!("`{chapter}` is a chapter, but this command takes one scenario"));
+    let problem = problem.help(format!("choose one of its stories: {}", list(&stories)));
+    Some(match count > MOST_LISTED {
+        true => problem.help(format!("`trial course {chapter}` lists all {count}")),
+        false => problem,
+    })
+}
+
+/// Returns the help line for a scenario that was not found. It suggests built-in scenarios with a similar name.
+fn suggest_built_in(name: &str) -> String {
+    let bare = |path: &str| path.rsplit('/').next().unwrap_or(path).trim_end_matches(".json").to_owned();
+    let all: Vec<(String, &str)> = builtin::scenarios().map(|(known, _)| (bare(known), known)).collect();
+    match near(&bare(name), all.iter().map(|(own, _)| own.as_str())) {
+        Some(own) => {
+            let meant: Vec<&str> =
+                all.iter().filter(|(known, _)| known == own).map(|(_, path)| *path).collect();
+            let similar_names = either(&meant);
+            format!("did you mean the built-in scenario {similar_names}?")
+        }
+        None => {
+            "`trial course` lists the built-in scenarios; `trial new NAME` creates an example file".to_owned()
+        }
+    }
+}
+
+/// One segment of the path to a JSON value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Segment {
+    /// A segment of a JSON path that selects the value of this key in an object, such as `kill` in `steps[3].kill`.
+    Key(String),
+    /// A segment of a JSON path that selects the list element with this index, such as `3` in `steps[3].kill`.
+    Index(usize),
+}
+
+/// A JSON path, such as `steps[3].kill`, that identifies a value or a key in an input file. Every validation error
+/// contains a path, so this type is kept as small as one pointer.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Path(Arc<PathNode>);
+
+/// The last segment of a JSON path, with a link to the path of the parent value. The full list of segments is built
+/// only on demand. Validation creates a path for every value, but reads it only to report an error.
+#[derive(Debug, Default)]
+struct PathNode {
+    last: Option<(Path, Segment)>,
+    of_key: bool,
+    segments: OnceLock<Vec<Segment>>,
+}
+
+impl PartialEq for PathNode {
+    fn eq(&self, other: &PathNode) -> bool {
+        self.last == other.last && self.of_key == other.of_key
+    }
+}
+
+impl Eq for PathNode {}
+
+impl Path {
+    /// Returns the path to the value of `key` in this object.
+    pub fn key(&self, key: &str) -> Path {
+        self.on(Segment::Key(key.to_owned()), false)
+    }
+
+    /// Returns a JSON path that points to the name `key` in this object, and not to its value. An error with this path
+    /// underlines the key.
+    pub fn name(&self, key: &str) -> Path {
+        self.on(Segment::Key(key.to_owned()), true)
+    }
+
+    /// Returns the path to element `index` of this list.
+    pub fn index(&self, index: usize) -> Path {
+        self.on(Segment::Index(index), false)
+    }
+
+    fn on(&self, segment: Segment, of_key: bool) -> Path {
+        let last = Some((self.clone(), segment));
+        Path(Arc::new(PathNode { last, segments: OnceLock::new(), of_key: of_key || self.0.of_key }))
+    }
+
+    /// Returns the object keys and list indexes that make up this JSON path, outermost first.
+    pub fn segments(&self) -> &[Segment] {
+        let whole =
+            |(before, last): &(Path, Segment)| [before.segments(), std::slice::from_ref(last)].concat();
+        self.0.segments.get_or_init(|| self.0.last.as_ref().map(whole).unwrap_or_default())
+    }
+}
+
+impl fmt::Display for Path {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some((before, last)) = &self.0.last else { return Ok(()) };
+        before.fmt(f)?;
+        match last {
+            Segment::Key(key) if before.0.last.is_none() => f.write_str(key),
+            Segment::Key(key) => write!(f, ".{key}"),
+            Segment::Index(index) => write!(f, "[{index}]"),
+        }
+    }
+}
+
+/// An error in an input file, with the JSON path to the value that caused it.
+pub type Found = (Path, Problem);
+
+/// The start and end position, in bytes, of every value in a JSON file. Error messages use these positions to underline
+/// an invalid value.
+#[derive(Debug)]
+pub struct Positions(ValueSpan);
+
+/// The position of one JSON value in its file: the byte ranges of the value and of its key, and the positions of all
+/// values nested in it.
+#[derive(Debug, Default)]
+pub struct ValueSpan {
+    pub key: Range<usize>,
+    pub value: Range<usize>,
+    pub parts: Vec<(Segment, ValueSpan)>,
+}
+
+impl ValueSpan {
+    /// Returns the child of this JSON value at `segment`. A path always has the original name of a key, but the file
+    /// may use the key's alias, so both names are tried.
+    fn child(&self, segment: &Segment) -> Option<&ValueSpan> {
+        let is_alias = |part: &Segment| match (part, segment) {
+            (Segment::Key(written), Segment::Key(original)) => is_plain_name(written, original),
+            _ => false,
+        };
+        let exact = self.parts.iter().find(|(part, _)| part == segment);
+        exact.or_else(|| self.parts.iter().find(|(part, _)| is_alias(part))).map(|(_, child)| child)
+    }
+}
+
+impl Positions {
+    /// Scans a JSON text for the positions of its values.
+    pub fn of(text: &str) -> Positions {
+        let mut scan = Scan { bytes: text.as_bytes(), at: 0, depth: 0 };
+        Positions(scan.value())
+    }
+
+    /// Returns the byte range in the file of the JSON value at `path`. If there is no such value, returns the range of
+    /// the nearest enclosing value.
+    pub fn find(&self, path: &Path) -> Range<usize> {
+        let spot = self.spot(path);
+        if path.0.of_key && !spot.key.is_empty() { spot.key.clone() } else { spot.value.clone() }
+    }
+
+    /// Returns the byte range in the file of the JSON value at `path`, or `None` if there is no such value.
+    pub fn exactly(&self, path: &Path) -> Option<Range<usize>> {
+        let mut spot = &self.0;
+        for segment in path.segments() {
+            spot = spot.child(segment)?;
+        }
+        Some(if path.0.of_key { spot.key.clone() } else { spot.value.clone() })
+    }
+
+    /// Returns the position in the file of the outermost JSON value, together with the positions of all values nested
+    /// in it.
+    pub fn root(&self) -> &ValueSpan {
+        &self.0
+    }
+
+    fn spot(&self, path: &Path) -> &ValueSpan {
+        let mut spot = &self.0;
+        for segment in path.segments() {
+            match spot.child(segment) {
+                Some(part) => spot = part,
+                // A scenario file may write `"x"` in place of the one-element list `["x"]`. Index 0 in the JSON path
+                // then refers to the value `"x"` itself.
+                None if *segment == Segment::Index(0) => {}
+                None => break,
+            }
+        }
+        spot
+    }
+}
+
+struct Scan<'a> {
+    bytes: &'a [u8],
+    at: usize,
+    depth: usize,
+}
+
+/// The maximum depth of nested JSON objects and lists for which the positions of values are recorded. serde_json has
+/// the same nesting limit.
+const DEEPEST: usize = 128;
+
+impl Scan<'_> {
+    fn peek(&self) -> u8 {
+        self.bytes.get(self.at).copied().unwrap_or(0)
+    }
+
+    fn skip_space(&mut self) {
+        while matches!(self.peek(), b' ' | b'\t' | b'\r' | b'\n' | b',' | b':') {
+            self.at += 1;
+        }
+    }
+
+    fn string(&mut self) -> Range<usize> {
+        let start = self.at;
+        self.at += 1;
+        while self.at < self.bytes.len() {
+            match self.bytes[self.at] {
+                b'\\' => self.at += 2,
+                b'"' => {
+                    self.at += 1;
+                    break;
+                }
+                _ => self.at += 1,
+            }
+        }
+        self.at = self.at.min(self.bytes.len());
+        start..self.at
+    }
+
+    fn value(&mut self) -> ValueSpan {
+        self.skip_space();
+        let start = self.at;
+        let mut parts = Vec::new();
+        self.depth += 1;
+        match self.peek() {
+            b'{' | b'[' if self.depth > DEEPEST => self.at = self.bytes.len(),
+            b'{' => {
+                self.at += 1;
+                loop {
+                    self.skip_space();
+                    if self.peek() != b'"' {
+                        break;
+                    }
+                    let key = self.string();
+                    let name = serde_json::from_slice(&self.bytes[key.clone()]).unwrap_or_default();
+                    let spot = self.value();
+                    parts.push((Segment::Key(name), ValueSpan { key, ..spot }));
+                }
+                self.at = (self.at + 1).min(self.bytes.len());
+            }
+            b'[' => {
+                self.at += 1;
+                loop {
+                    self.skip_space();
+                    if matches!(self.peek(), b']' | b'}' | 0) {
+                        break;
+                    }
+                    let spot = self.value();
+                    parts.push((Segment::Index(parts.len()), spot));
+                }
+                self.at = (self.at + 1).min(self.bytes.len());
+            }
+            b'"' => {
+                self.string();
+            }
+            _ => {
+                while !matches!(self.peek(), b' ' | b'\t' | b'\r' | b'\n' | b',' | b':' | b']' | b'}' | 0) {
+                    self.at += 1;
+                }
+            }
+        }
+        self.depth -= 1;
+        ValueSpan { key: 0..0, value: start..self.at, parts }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_value_has_its_position() {
+        let text = "{\n  \"a\": [1, {\"b\\\"c\": \"d\"}],\n  \"e\": {}\n}";
+        let positions = Positions::of(text);
+        let inner = Path::default().key("a").index(1).key("b\"c");
+        let its_key = Path::default().key("a").index(1).name("b\"c");
+        assert_eq!(&text[positions.find(&inner)], "\"d\"");
+        assert_eq!(&text[positions.find(&its_key)], "\"b\\\"c\"");
+        assert_eq!(&text[positions.find(&Path::default().key("a").index(0))], "1");
+        assert_eq!(&text[positions.find(&Path::default().key("e").key("nowhere"))], "{}");
+        assert_eq!(inner.to_string(), "a[1].b\"c");
+        let source = Source::of("x", text);
+        assert_eq!(source.line_and_column(positions.find(&its_key).start), (2, 13));
+        assert_eq!(source.byte_of(2, 8), 10);
+    }
+
+    #[test]
+    fn a_text_is_the_same_in_every_encoding() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("x.json");
+        let text = "{ \"title\": \"größte Überweisung € 🦀\" }\r\n";
+        let read = |bytes: &[u8]| {
+            std::fs::write(&path, bytes).unwrap();
+            Source::read(&path).map(|source| source.text.clone())
+        };
+        for mark in ["", "\u{feff}"] {
+            let marked = format!("{mark}{text}");
+            let units =
+                |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+            for bytes in [marked.clone().into_bytes(), units(u16::to_le_bytes), units(u16::to_be_bytes)] {
+                assert_eq!(read(&bytes).unwrap(), text);
+            }
+            let cut = units(u16::to_le_bytes);
+            let problem = read(&cut[..cut.len() - 1]).unwrap_err().to_string();
+            assert!(problem.contains("a UTF-16 file, but is not valid UTF-16"), "{problem}");
+        }
+    }
+
+    #[test]
+    fn a_session_file_is_recognized_whatever_its_size() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("x.session");
+        std::fs::write(&path, format!("{SESSION_MAGIC}1 0.1.2\n{}", "x".repeat(200))).unwrap();
+        for largest in [100, 1000] {
+            assert!(
+                Source::read_as(&path, "scenario", largest).unwrap_err().what.contains("is a session file")
+            );
+        }
+    }
+
+    #[test]
+    fn scanning_invalid_json_terminates() {
+        let deep = "[".repeat(100_000);
+        for text in
+            [&*deep, "", "{", "[", "[1,", "{\"a", "{\"a\":", "}", "]]", "{]", "[}", "\"\\", "{\"a\" 1}"]
+        {
+            let _ = Positions::of(text);
+        }
+    }
+}

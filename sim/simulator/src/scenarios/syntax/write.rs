@@ -1,0 +1,147 @@
+//! Formats a scenario as JSON text, in the style of the files in `scenarios/`.
+//!
+//! The text is indented by two spaces, and default values are omitted. Each entry of `steps`, `cluster`, `about` and
+//! `verdicts` starts a new line. Any other value is written on one line if it fits. If it does not fit:
+//! - An object with one key shares a line with the start of its value: `{ "run_until": { "all": [`.
+//! - A list of scalars has as many elements on each line as fit.
+//! - Any other list or object has one entry per line.
+
+use crate::observers::trace::layout::harmless_page;
+use crate::scenarios::file::Scenario;
+use crate::scenarios::order;
+use serde_json::{Map, Value};
+
+/// The maximum line width. Only a single long string can exceed it.
+const WIDTH: usize = 120;
+
+/// Returns the text of a scenario file, which parses to an equal scenario. Control characters are written as JSON
+/// escapes.
+pub fn write(scenario: &Scenario) -> String {
+    harmless_page(&layout(&entries(scenario)), false).into_owned()
+}
+
+/// Formats a scenario as the text of a scenario file, but omits the `format` key (the version of the file format).
+///
+/// The `trial replay` commands that Trial prints contain a hash of this text. For those commands to keep working, the
+/// text for a given scenario must be the same in all versions of Trial.
+pub(crate) fn without_format(scenario: &Scenario) -> String {
+    let mut entries = entries(scenario);
+    entries.shift_remove(super::format::KEY);
+    layout(&entries)
+}
+
+fn entries(scenario: &Scenario) -> Map<String, Value> {
+    let first = scenario.verdicts.names().next();
+    if first.is_some() && first != order::default_release(scenario) {
+        // Write the scenario's default Kafka release (the one whose run Trial prints) to the `story_release` key. In
+        // memory, the default release is the first key of `verdicts`, the expected results. The parser ignores the
+        // order of keys, so without `told` it would choose a different default release when it reads this file.
+        return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
+    }
+    let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");
+    let Value::Object(entries) = value else { unreachable!("a scenario is an object") };
+    entries
+}
+
+fn layout(entries: &Map<String, Value>) -> String {
+    let mut text = String::from("{\n");
+    let last = entries.len() - 1;
+    for (index, (key, value)) in entries.iter().enumerate() {
+        let apart = matches!(key.as_str(), "about" | "cluster" | "steps" | "verdicts");
+        let comma = if index < last { "," } else { "" };
+        text += &format!("  {}: ", quoted(key));
+        match value {
+            Value::Object(_) | Value::Array(_) if apart => spread(value, 2, &mut text),
+            value => block(value, 2, comma.len(), &mut text),
+        }
+        text += &format!("{comma}\n");
+    }
+    text + "}\n"
+}
+
+fn quoted(text: &str) -> String {
+    Value::from(text).to_string()
+}
+
+/// Formats a JSON value, including all values nested in it, as a single line of text.
+pub fn inline(value: &Value) -> String {
+    match value {
+        Value::Array(all) => format!("[{}]", all.iter().map(inline).collect::<Vec<_>>().join(", ")),
+        Value::Object(entries) if entries.is_empty() => "{}".to_owned(),
+        Value::Object(entries) => {
+            let entries = entries.iter().map(|(key, value)| format!("{}: {}", quoted(key), inline(value)));
+            let json_members = entries.collect::<Vec<_>>().join(", ");
+            format!("{{ {json_members} }}")
+        }
+        value => value.to_string(),
+    }
+}
+
+/// Appends a JSON value to `text`. The value stays on the current line if it fits there, and is otherwise written on
+/// several lines. `after` is the number of characters to reserve after the value, for example for a comma.
+fn block(value: &Value, indent: usize, after: usize, text: &mut String) {
+    let line = inline(value);
+    let before = text.rsplit('\n').next().unwrap_or_default().chars().count();
+    match value {
+        Value::Array(_) | Value::Object(_) if before + line.chars().count() + after > WIDTH => {}
+        _ => {
+            *text += &line;
+            return;
+        }
+    }
+    match value {
+        Value::Array(all) if all.iter().all(|one| !one.is_array() && !one.is_object()) => {
+            fill(all, indent, text);
+        }
+        Value::Object(entries) if entries.len() == 1 => {
+            let (key, value) = entries.iter().next().expect("the object has one entry");
+            *text += &format!("{{ {}: ", quoted(key));
+            block(value, indent, after + 2, text);
+            *text += " }";
+        }
+        value => spread(value, indent, text),
+    }
+}
+
+/// Appends a JSON list of scalar values, such as numbers or strings, to `text`. Each line holds as many elements as
+/// fit.
+fn fill(words: &[Value], indent: usize, text: &mut String) {
+    let margin = " ".repeat(indent + 2);
+    let mut line = margin.clone();
+    text.push('[');
+    for (index, word) in words.iter().enumerate() {
+        let comma = if index + 1 < words.len() { "," } else { "" };
+        let word = format!("{word}{comma}");
+        if line.len() > margin.len() && line.chars().count() + 1 + word.chars().count() > WIDTH {
+            *text += &format!("\n{line}");
+            line.clone_from(&margin);
+        }
+        let space = if line.len() > margin.len() { " " } else { "" };
+        line += &format!("{space}{word}");
+    }
+    *text += &format!("\n{line}\n{}]", &margin[2..]);
+}
+
+/// Appends a JSON list or object to `text`, and starts a new line for each element or key.
+fn spread(value: &Value, indent: usize, text: &mut String) {
+    let (entries, open, close): (Vec<(Option<&String>, &Value)>, _, _) = match value {
+        Value::Array(all) => (all.iter().map(|value| (None, value)).collect(), '[', ']'),
+        Value::Object(all) => (all.iter().map(|(key, value)| (Some(key), value)).collect(), '{', '}'),
+        value => unreachable!("{value} has no entries"),
+    };
+    text.push(open);
+    let margin = " ".repeat(indent);
+    for (index, (key, value)) in entries.iter().enumerate() {
+        let comma = if index + 1 < entries.len() { "," } else { "" };
+        *text += &format!("\n{margin}  ");
+        if let Some(key) = key {
+            *text += &format!("{}: ", quoted(key));
+        }
+        block(value, indent + 2, comma.len(), text);
+        *text += comma;
+    }
+    if !entries.is_empty() {
+        *text += &format!("\n{margin}");
+    }
+    text.push(close);
+}

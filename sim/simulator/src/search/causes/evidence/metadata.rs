@@ -1,0 +1,98 @@
+//! Evidence of the known flaws of KRaft controllers.
+
+use super::Run;
+use crate::observers::checkers::Violation;
+use crate::scenarios::cluster::JournalWord;
+use crate::search::causes::scope::Scope;
+use kafka::ids::{NodeId, Offset};
+use kafka::messages::Request;
+use kafka::raft::client::RaftClient;
+use std::collections::BTreeMap;
+
+/// Searches the failing run for a controller that restarted with a new disk, and still counts as a voter because the
+/// quorum is static.
+pub(super) fn disk_replaced(run: &Run<'_>) -> Option<String> {
+    // A voter that loses metadata although it has kept its disk would be another cause.
+    if metadata_lost(run, |raft| !is_blank(raft)).is_some() {
+        return None;
+    }
+    metadata_lost(run, |raft| is_blank(raft) && !raft.config().has_dynamic_voters())
+}
+
+/// Searches the failing run for a controller that lost the unflushed directory entry of its metadata log.
+pub(super) fn directory_lost(run: &Run<'_>) -> Option<String> {
+    if run.case.plan.cluster.disks.journal == JournalWord::Strict {
+        metadata_lost(run, is_blank)
+    } else {
+        None
+    }
+}
+
+/// Returns whether a controller has started without its quorum epoch. If it is the only voter, it elects itself at once
+/// and is already in epoch 1.
+fn is_blank(raft: &RaftClient) -> bool {
+    raft.election().epoch.0 <= i32::from(raft.voters().len() == 1)
+}
+
+/// Searches the failing run for a KRaft controller that lost committed metadata in a restart. The callback `counts`
+/// receives the Raft state of such a controller just after the restart. It returns whether the suspected Kafka bug
+/// explains the loss.
+fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
+    // One lost copy does no harm unless it was the only one, or the quorum then elects or commits wrongly.
+    let is_of_quorum = |violation: &Violation| Scope::of(violation.property) == Scope::Quorum;
+    let has_quorum_failed = run.end()?.checks.violations().iter().any(is_of_quorum);
+    let mut committed = Offset::ZERO;
+    // Maps each controller to two values, as last observed: the incarnation number of its process, and the end offset
+    // of its metadata log.
+    let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
+    run.first(|world| {
+        world.nodes.controllers().find_map(|(node, name)| {
+            let (_, raft) = world.nodes.quorum_controller(node)?;
+            let (life, end) = (world.nodes.slot(node).life, raft.log()?.log().end_offset());
+            committed = committed.max(raft.high_watermark().unwrap_or(Offset::ZERO));
+            let (last_life, last_end) = ends.insert(node, (life, end))?;
+            let is_lost = life != last_life && end < last_end.min(committed);
+            (is_lost && (has_quorum_failed || raft.voters().len() == 1) && counts(raft)).then(|| {
+                format!(
+                    "{controller} restarted at {millis} ms with a metadata log that ends at offset {end}; \
+                     before the restart, its log had committed metadata up to offset {committed_offset}.",
+                    controller = name,
+                    millis = world.now().millis(),
+                    committed_offset = last_end.min(committed)
+                )
+            })
+        })
+    })
+}
+
+/// Searches the failing run for a registration of a broker's process that replaced the one of a later process.
+pub(super) fn registration_replaced(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    // The incarnation ids in the order in which they were first sent, and the latest that each broker has registered.
+    let mut sent = Vec::new();
+    let mut latest = BTreeMap::new();
+    run.first(|world| {
+        world.under_way(&mut |request| {
+            if let Request::BrokerRegistration(registration) = request
+                && !sent.contains(&registration.incarnation)
+            {
+                sent.push(registration.incarnation);
+            }
+        });
+        let (controller, _) = world.nodes.quorum_controller(world.nodes.active_controller()?.0)?;
+        controller.applied().brokers.iter().find_map(|(broker, registration)| {
+            // A process that was registered before the first step is older than all others.
+            let rank = sent.iter().position(|id| *id == registration.incarnation);
+            let (_, epoch) = *latest.entry(*broker).or_insert((rank, registration.epoch));
+            if registration.epoch <= epoch {
+                return None;
+            }
+            let (earlier_rank, _) = latest.insert(*broker, (rank, registration.epoch))?;
+            let is_related = Scope::of(violation.property) != Scope::Replication
+                || world.nodes.control_plane().assigned(violation.partition).contains(broker);
+            let millis = world.now().millis();
+            (rank < earlier_rank && is_related).then(|| {
+                format!("At {millis} ms a previous process of broker {broker} was registered again.")
+            })
+        })
+    })
+}

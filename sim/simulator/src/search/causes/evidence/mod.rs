@@ -1,0 +1,284 @@
+//! The evidence that a failing run must contain before a known Kafka bug is reported as its cause.
+//!
+//! To test whether a known bug is the cause, Trial sometimes changes the scenario so that the bug cannot occur. For
+//! example, it flushes page caches before a power loss, or lengthens timeouts. Such a change can prevent unrelated
+//! failures too. Trial therefore also checks that the bug was really triggered in the failing run, before the property
+//! violation. Evidence must show every precondition of its flaw, for the partition and the record that failed.
+//! Otherwise a bug in Trial could pass as a known flaw of Kafka.
+
+mod groups;
+mod logs;
+mod metadata;
+mod power_loss;
+mod producers;
+mod transactions;
+
+use super::case::Case;
+use super::deleted_producer_state;
+use super::missed_epoch_start;
+use super::scope::Scope;
+use crate::observers::checkers::Violation;
+use crate::observers::checkers::properties::KEPT_POSITION;
+use crate::observers::checkers::share::leaders::NO_STORED_START;
+use crate::scenarios::run::Budget;
+use crate::simulation::World;
+use kafka::coordinator::is_internal;
+use kafka::ids::TopicPartition;
+use kafka::time::Time;
+use power_loss::Readmission;
+use std::collections::BTreeMap;
+
+/// What must be observed in a failing run to show that a known Kafka bug was triggered.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Evidence {
+    /// No separate evidence is needed, because the simulator can switch this Kafka bug off. If the runs with and
+    /// without the bug differ, the bug was triggered. [`super::confirm`] finds the point at which they first differ.
+    Decision,
+    /// A replica lost a committed record in a power failure, and never left the ISR.
+    LossInIsr,
+    /// The last leader lost a committed record in a power failure, and was elected because no replica was eligible.
+    LossOfLastLeader,
+    /// A voter of a static quorum restarted with a new disk, and so without committed metadata.
+    MetadataLost,
+    /// A KRaft controller restarted without its metadata log and its quorum epoch. Its file system is one that loses
+    /// unflushed directory entries.
+    MetadataDirectoryLost,
+    /// The registration of a broker's previous process replaced that of a later one.
+    RegistrationReplaced,
+    /// A request of the failed record's producer was still in flight after its transaction had ended.
+    LateRequest,
+    /// Two copies of a marker of the failed record's producer were in flight to its partition at once.
+    RepeatedMarker,
+    /// The record that was overtaken was in a batch that its producer had split.
+    SplitBatch,
+    /// A batch was committed with two producer epochs.
+    ResentInNewEpoch,
+    /// An unclean election removed the marker of the hanging transaction, or records of its coordinator.
+    TransactionEndLost,
+    /// The hanging transaction has timed out, but not according to the clock of its coordinator.
+    CoordinatorClockBehind,
+    /// A consumer skipped records of a topic. It had earlier read from a deleted topic with the same name.
+    PositionOfDeletedTopic,
+    /// A replica never copied a tombstone or a transaction marker, because the leader's log cleaner had removed it.
+    TombstoneMissed,
+    /// A leader's epoch cache has too high a start offset for a leader epoch. This happens if the broker, as a
+    /// follower, copied the log after compaction had removed the first batches of that epoch.
+    EpochStartMissed,
+    /// A batch was deleted before the producer's retry of that batch reached the leader.
+    RetriedBatchDeleted,
+    /// A leader lacked records that another replica had deleted.
+    OffsetsReused,
+    /// A broker restarted with a batch that it had truncated.
+    TruncationUndone,
+    /// A power failure removed the directory of a replica that the high watermark checkpoint did not have yet.
+    DirectoryLost,
+    /// The committed offset of a consumer group without members expired.
+    OffsetExpired,
+    /// A share group skipped a record that replaced a lost one.
+    FinishedOffsetsReused,
+    /// A group that had never committed an offset of the partition applied `auto.offset.reset` a second time, and
+    /// passed the skipped record.
+    ResetBeforeFirstCommit,
+    /// A share-partition without a stored start offset skipped records.
+    NoStoredStart,
+}
+
+/// The correctness properties whose violation means that a record is missing. Such a violation includes the offset of
+/// the missing record.
+const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
+
+impl Evidence {
+    /// Returns whether this evidence explains a violation of `property` regardless of timing, because it concerns the
+    /// same record, offset or log as the violation. Such a cause needs no reruns that reproduce the violation.
+    pub(super) fn explains(self, property: &str) -> bool {
+        match self {
+            Evidence::LossInIsr | Evidence::LossOfLastLeader => OF_A_MISSING_RECORD.contains(&property),
+            Evidence::MetadataLost | Evidence::MetadataDirectoryLost => property == "committed-metadata",
+            Evidence::PositionOfDeletedTopic => property == "no-silent-gap",
+            Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind => {
+                property == "stable-offset-arrives"
+            }
+            Evidence::TombstoneMissed => property == "compacted-replicas-agree",
+            Evidence::RetriedBatchDeleted => property == "exactly-once-append",
+            Evidence::TruncationUndone => property == "epoch-monotone",
+            Evidence::DirectoryLost => property == "restart-keeps",
+            Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
+            Evidence::FinishedOffsetsReused | Evidence::NoStoredStart => property == "share-no-skip",
+            _ => false,
+        }
+    }
+
+    /// Searches a failing run for this evidence that a known Kafka bug was triggered. Returns a sentence that describes
+    /// what was found. `violation` is the run's property violation, or `None` if the run fails in another way.
+    pub(super) fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
+        let run = Run { case, until: violation.map_or(Time::NEVER, |violation| violation.at), budget };
+        match self {
+            Evidence::Decision => None,
+            Evidence::LossInIsr => power_loss::evidence(&run, violation, Readmission::StayedInIsr),
+            Evidence::LossOfLastLeader => power_loss::evidence(&run, violation, Readmission::LastKnownLeader),
+            Evidence::MetadataLost => metadata::disk_replaced(&run),
+            Evidence::MetadataDirectoryLost => metadata::directory_lost(&run),
+            Evidence::RegistrationReplaced => metadata::registration_replaced(&run, violation?),
+            Evidence::LateRequest => transactions::late_request(&run, violation?),
+            Evidence::RepeatedMarker => transactions::repeated_marker(&run, violation?),
+            Evidence::SplitBatch => producers::overtaken_part(&run, violation?),
+            Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
+            Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
+            Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
+            Evidence::PositionOfDeletedTopic => {
+                violation?.report.iter().find(|line| line.ends_with(KEPT_POSITION)).cloned()
+            }
+            Evidence::NoStoredStart => {
+                violation?.report.iter().find(|line| line.contains(NO_STORED_START)).cloned()
+            }
+            Evidence::TombstoneMissed => logs::tombstone_missed(&run, violation?),
+            Evidence::EpochStartMissed => {
+                let (partition, mut starts) = (violation?.partition, BTreeMap::new());
+                run.first(|world| missed_epoch_start::evidence(world, partition, &mut starts))
+            }
+            Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
+            Evidence::OffsetsReused => logs::offsets_reused(&run.end()?, violation?),
+            Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
+            Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
+            Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
+            Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),
+            Evidence::FinishedOffsetsReused => groups::finished_offsets_reused(&run.end()?, violation?),
+        }
+    }
+}
+
+/// A failing run that is searched for evidence of a known Kafka bug. The search ends at the time of the violation.
+struct Run<'a> {
+    case: &'a Case,
+    until: Time,
+    budget: Budget,
+}
+
+impl Run<'_> {
+    /// Repeats the failing run up to its property violation, to search for evidence of a known Kafka bug. Calls `look`
+    /// after every event, and returns the first evidence that it finds.
+    ///
+    /// The search includes one event after the violation. If a scenario step such as a restart caused the violation,
+    /// the step's effect is not visible until that event, or until the end of the run.
+    fn first(&self, mut check: impl FnMut(&World) -> Option<String>) -> Option<String> {
+        let (mut found, mut was_seen) = (None, false);
+        let gone = self.case.watched(self.budget, &mut |world: &World| {
+            let counts = world.now() <= self.until || !was_seen;
+            was_seen = world.checks.violations().iter().any(|violation| violation.at >= self.until);
+            found = counts.then(|| check(world)).flatten();
+            found.is_none() && counts
+        })?;
+        found.or_else(|| (!was_seen).then(|| check(&gone.result.world)).flatten())
+    }
+
+    /// Repeats the failing run, and calls `observe` after every event. Returns the state just after the violation.
+    fn watch(&self, mut observe: impl FnMut(&World)) -> Option<World> {
+        let mut onlooker = |world: &World| {
+            observe(world);
+            world.now() <= self.until
+        };
+        Some(self.case.watched(self.budget, &mut onlooker)?.result.world)
+    }
+
+    /// Repeats the failing run, and returns the state of the simulation just after the violation.
+    fn end(&self) -> Option<World> {
+        self.watch(|_| {})
+    }
+}
+
+/// Returns whether damage to `partition` can explain a violation. Apart from the violation's own partition, only the
+/// log of a coordinator can, and only if the property depends on coordinators.
+fn can_explain(partition: TopicPartition, violation: &Violation) -> bool {
+    let needs_coordinators =
+        !matches!(Scope::of(violation.property), Scope::Quorum | Scope::Replication | Scope::Producers);
+    partition == violation.partition || needs_coordinators && is_internal(partition.topic.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenarios::source::Source;
+    use kafka::era::Era;
+    use kafka::ids::Offset;
+    use trial::scenarios::text::parse::parse;
+
+    fn builtin(name: &str, release: &str) -> Case {
+        let era = Era::parse(release).unwrap();
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
+        let ready = trial::scenarios::text::parse::read(&path, Some(&era), &[]).unwrap();
+        Case::of(ready.scenario(), &era, 0)
+    }
+
+    #[test]
+    fn what_happened_to_another_group_is_no_evidence() {
+        for (name, evidence) in [
+            ("consumer-protocol/idle-offset-expires", Evidence::OffsetExpired),
+            ("groups/restart-before-first-commit", Evidence::ResetBeforeFirstCommit),
+        ] {
+            let case = builtin(name, "4.4");
+            let mut violation = case.first(false).unwrap().result.violations[0].clone();
+            assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{name}");
+            violation.report[0] = violation.report[0].replacen("group ", "group other-", 1);
+            assert_eq!(evidence.find(&case, Some(&violation), Budget::default()), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn the_lost_marker_of_another_producer_is_no_evidence() {
+        let text = r#"{ "title": "Only the second producer's marker is lost",
+          "cluster": { "controller_at": "broker-0", "brokers": 3,
+            "topics": { "t": { "assignment": [[1, 2]] }, "__transaction_state": { "assignment": [[0]] } },
+            "clients": { "producer-1": { "transactional.id": "a" }, "producer-2": { "transactional.id": "b" } } },
+          "in_force": ["stable-offset-arrives"],
+          "steps": [
+            { "init": ["producer-1", "producer-2"] }, { "begin": ["producer-1", "producer-2"] },
+            { "produce": { "to": "t-0", "by": "producer-1", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+            { "produce": { "to": "t-0", "by": "producer-2", "value": "m2" } }, { "run_until": { "acked": "m2" } },
+            { "abort": "producer-1" }, { "run_for": "1s" }, { "shutdown": "broker-2" }, { "run_for": "5s" },
+            { "abort": "producer-2" }, { "run_for": "1s" }, { "kill": "broker-1" }, { "run_for": "20s" },
+            { "restart": "broker-2" }, { "run_for": "5s" }, { "elect_unclean": "t-0" }, { "run_for": "70s" }],
+          "verdicts": { "3.9": { "violates": ["stable-offset-arrives"] } } }"#;
+        let parsed = parse(Source::of("markers.json", text)).unwrap();
+        let case = Case::of(&parsed.scenario, &Era::parse("3.9").unwrap(), 0);
+        let mut violation = case.first(false).unwrap().result.violations[0].clone();
+        violation.property = "committed-read";
+        for (offset, is_there) in [(0, false), (1, true)] {
+            violation.offset = Offset(offset);
+            let found = Evidence::TransactionEndLost.find(&case, Some(&violation), Budget::default());
+            assert_eq!(found.is_some(), is_there, "offset {offset}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn evidence_is_found_only_where_its_flaw_is_at_work() {
+        let cases = [
+            ("election/last-replica-standing", "2.8", Evidence::LossInIsr, true),
+            ("election/last-replica-standing", "2.8", Evidence::LossOfLastLeader, false),
+            ("truncation/high-watermark", "0.10.2", Evidence::LossInIsr, false),
+            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataLost, true),
+            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataDirectoryLost, false),
+            ("quorum/late-broker-registration", "4.4", Evidence::RegistrationReplaced, true),
+            ("quorum/quick-restart-after-kill", "4.4", Evidence::RegistrationReplaced, false),
+            ("transactions/late-end-txn", "3.9", Evidence::LateRequest, true),
+            ("transactions/late-end-txn", "3.9", Evidence::RepeatedMarker, false),
+            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::RepeatedMarker, true),
+            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::LateRequest, false),
+            ("transactions/coordinator-clock-set-back", "2.8", Evidence::TransactionEndLost, false),
+            ("transactions/coordinator-clock-set-back", "2.8", Evidence::CoordinatorClockBehind, true),
+            ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::ResentInNewEpoch, true),
+            ("log/retry-after-retention", "4.4", Evidence::ResentInNewEpoch, false),
+            ("log/truncation-undone-by-power-loss", "4.4", Evidence::TruncationUndone, true),
+            ("election/last-replica-standing", "2.8", Evidence::TruncationUndone, false),
+            ("log/directory-lost-by-power-loss", "4.4", Evidence::DirectoryLost, true),
+            ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),
+            ("log/retry-after-retention", "4.4", Evidence::RetriedBatchDeleted, true),
+            ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
+        ];
+        for (name, release, evidence, is_there) in cases {
+            let case = builtin(name, release);
+            let violations = case.first(false).unwrap().result.violations;
+            let found = evidence.find(&case, violations.first(), Budget::default());
+            assert_eq!(found.is_some(), is_there, "{name}: {evidence:?}: {found:?}");
+        }
+    }
+}

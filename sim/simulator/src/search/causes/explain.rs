@@ -1,0 +1,153 @@
+//! Describes the cause of a failure in sentences. They are used by `trial why` and `trial eras --list`, and in the
+//! scenario files that `trial shrink` writes.
+
+use super::change::Change;
+use super::failure::Failure;
+use super::finding::Finding;
+use super::fixing_changes::FixingChanges;
+use super::known::{End, Known};
+use super::scenario_causes::ScenarioCause;
+use super::scenario_causes::defaults::ChangedDefault;
+use kafka::era::Release;
+
+/// The page of the manual that has a section for every known Kafka bug.
+pub(crate) const KNOWN_FLAWS_PAGE: &str = "docs/reference/known-flaws.md";
+
+/// The message that is printed when Trial cannot find the cause of a test run's failure.
+pub const NO_CAUSE: &str = "no cause was found: this may be a bug in Trial";
+
+impl Known {
+    /// Returns the link to the section of Trial's manual that describes this known Kafka bug.
+    pub fn link(&self) -> String {
+        format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
+    }
+
+    /// Returns sentences that describe the known Kafka bug, say which clusters do not have it, and link to its
+    /// evidence.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn sentences(&self) -> Vec<String> {
+        let affected_releases = match self.end {
+            End::Never => "The newest release that Trial simulates has this flaw.".to_owned(),
+            End::KRaft => "Clusters with KRaft do not have this flaw.".to_owned(),
+            End::In(release) => {
+                format!("In Kafka {release} and later, newly created KRaft clusters do not have this flaw.")
+            }
+        };
+        vec![
+            format!(
+                "Known flaw {name} ({kafka_issue}): {description} {affected_releases}",
+                name = self.name,
+                kafka_issue = self.source,
+                description = self.about
+            ),
+            format!("Explanation and evidence: {documentation_link}", documentation_link = self.link()),
+        ]
+    }
+}
+
+/// Returns paragraphs of text that describe the cause of a failure in `release`.
+pub fn sentences(finding: &Finding, release: Release) -> Vec<String> {
+    let mut all = Vec::new();
+    if let Some(fix) = finding.fix.as_ref().filter(|_| !finding.is_fixed_by_default()) {
+        all.extend(of_fix(&fix.changes, release));
+    }
+    if let Some(change) = &finding.released_fix {
+        all.push(format!(
+            "A change of Kafka {since} ({source}, rule {rule}) also prevents this failure, under every timing that was \
+             tried: {behaviour}",
+            since = change.since,
+            source = change.source,
+            rule = change.rule,
+            behaviour = change.value().about.trim()
+        ));
+    }
+    let has_flaw = !all.is_empty();
+    for (index, cause) in finding.scenario_causes.iter().enumerate() {
+        if has_flaw && index == 0 {
+            all.push("The scenario contributes too.".to_owned());
+        }
+        all.push(of_scenario_cause(cause, release));
+    }
+    if !finding.has_cause() {
+        all.push(without_cause(finding));
+        all.extend(finding.dependency.iter().map(|dependency| dependency.explanation.clone()));
+    }
+    if finding.fix.is_none() {
+        all.extend(
+            finding
+                .last_copy
+                .iter()
+                .map(|why| format!("The affected record's last copy was removed by {why}.")),
+        );
+    }
+    match finding.persists_in {
+        Some(newest) if newest != release && finding.fix.is_none() => {
+            all.push(format!("Kafka {newest}, the newest release for this cluster, has this failure too."));
+        }
+        _ if finding.is_cut_short && finding.has_cause() => {
+            all.push("The time ran out before Trial knew whether a flaw of Kafka contributes.".to_owned());
+        }
+        _ => {}
+    }
+    all
+}
+
+fn without_cause(finding: &Finding) -> String {
+    match finding.failure {
+        _ if finding.is_cut_short => "The time ran out before a cause was found.".to_owned(),
+        Failure::Loses(loss) => format!(
+            "No Kafka flaw was found: with {setting_or_fault}, Kafka is allowed to lose these records. None of the \
+             settings that Trial tried prevents the loss.",
+            setting_or_fault = loss.name()
+        ),
+        Failure::Violates(_) => {
+            "No cause was found. This may be a bug in Trial, or a consequence of the scenario's settings and steps."
+                .to_owned()
+        }
+    }
+}
+
+/// Describes a cause in the scenario, and the change of a default that it depends on.
+pub fn of_scenario_cause(cause: &ScenarioCause, release: Release) -> String {
+    let explanation = &cause.explanation;
+    let Some(ChangedDefault { setting, from, to, since }) = cause.changed_default else {
+        return explanation.clone();
+    };
+    format!(
+        "{explanation} That is the default of Kafka {release}. In {since}, the default of {setting} changed from \
+         {from} to {to}."
+    )
+}
+
+fn of_fix(fix: &FixingChanges, release: Release) -> Vec<String> {
+    let mut all = Vec::new();
+    for change in &fix.rules {
+        let Change { rule, from, to, source, since } = change;
+        let question = change.question();
+        let old_behaviour = change.value_before().about.trim();
+        let new_behaviour = change.value().about.trim();
+        if *since == release {
+            all.push(format!(
+                "This run overrides the rule {rule}. Kafka {release} does not behave in that way."
+            ));
+            all.push(format!("What the rule decides: {question}"));
+            all.push(format!("Behaviour in this run ({from}): {old_behaviour}"));
+            all.push(format!("Behaviour of Kafka {release} ({to}, {source}): {new_behaviour}"));
+        } else {
+            all.push(format!("Fixed in {since} ({source}), which changed the Kafka behaviour named {rule}."));
+            all.push(format!("What the fix changed: {question}"));
+            all.push(format!("Behaviour without the fix, in {release} ({from}): {old_behaviour}"));
+            all.push(format!("Behaviour with the fix, since {since} ({to}): {new_behaviour}"));
+        }
+    }
+    if let Some(release) = fix.unidentified_release() {
+        all.push(format!(
+            "The failure does not occur in Kafka {release}. Trial could not identify a single Kafka change \
+             that fixes it."
+        ));
+    }
+    all.extend(fix.known.iter().flat_map(|known| known.sentences()));
+    all
+}

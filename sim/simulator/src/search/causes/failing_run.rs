@@ -1,0 +1,61 @@
+//! The run of a test case that is to be explained, with its story and the cause of each event.
+
+use super::case::{Case, era_of};
+use crate::base::facts::EventId;
+use crate::observers::trace::entry::{Entry, Line};
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::{Going, Gone, Keep, RunResult, go};
+use crate::scenarios::validate::ValidScenario;
+use crate::simulation::World;
+use std::collections::BTreeMap;
+
+/// A recorded run of a test case.
+pub struct FailingRun<'a> {
+    pub(super) case: &'a Case,
+    pub(super) ready: ValidScenario,
+    /// The run, with a snapshot before each step.
+    pub(super) gone: Gone,
+    /// The event that directly caused each event.
+    pub(super) causes: BTreeMap<EventId, EventId>,
+}
+
+impl<'a> FailingRun<'a> {
+    /// Runs a test case, and records it.
+    ///
+    /// # Errors
+    /// If the case is invalid.
+    pub fn record(case: &'a Case) -> Result<FailingRun<'a>, Problem> {
+        let ready = case.ready()?;
+        let mut causes = BTreeMap::new();
+        let mut note = |world: &World| {
+            causes.insert(EventId(world.events() - 1), world.cause());
+            true
+        };
+        let going = Going {
+            record: true,
+            forgiving: true,
+            keep: Keep::Steps,
+            onlooker: Some(&mut note),
+            ..Going::default()
+        };
+        let gone = go(&ready, era_of(&ready), case.seed, going);
+        Ok(FailingRun { case, ready, gone, causes })
+    }
+
+    pub fn result(&self) -> &RunResult {
+        &self.gone.result
+    }
+
+    /// Returns the lines of the story that report an event of this kind, such as `PollTimedOut`.
+    pub(super) fn lines_of(&self, kind: &'static str) -> impl Iterator<Item = &Line> {
+        lines(self.result()).map(|(_, line)| line).filter(move |line| line.is_of(&[kind]))
+    }
+}
+
+/// Returns the lines that a run has recorded, each with its index among the recorder's entries.
+pub(super) fn lines(result: &RunResult) -> impl DoubleEndedIterator<Item = (usize, &Line)> {
+    result.world.recorder.entries().iter().enumerate().filter_map(|(index, entry)| match entry {
+        Entry::Line(line) => Some((index, line)),
+        _ => None,
+    })
+}

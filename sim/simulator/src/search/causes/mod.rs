@@ -1,0 +1,45 @@
+//! Finds out why a scenario fails, and which changes would prevent the failure.
+//!
+//! 1. [`failure`]: the ways in which a run can fail. A run either violates a correctness property, or loses records in
+//!    a way that its settings allow, such as `acks=1`.
+//! 2. [`case`]: a test case, which consists of a scenario, a Kafka release and a seed. A test case can be rerun with
+//!    one of Kafka's behaviours changed, or with a step removed. Steps that cannot be carried out are skipped.
+//! 3. [`search`]: identifies the cause of a failure by finding a fix ([`fixing_changes`]) that makes the run pass. A
+//!    fix applies behaviours of later releases ([`change`]), or prevents known Kafka bugs ([`known`]). The fix must be
+//!    relevant to the violated property (`scope`), and must also work with different timing (`confirm`). A known bug is
+//!    accepted as the cause only if the run shows evidence of it (`evidence`).
+//! 4. [`attribution`]: searches for the cause of every failure of a randomly generated test case. [`only_known`] checks
+//!    whether all of those causes are known Kafka bugs.
+//! 5. [`scenario_causes`]: finds the causes that are no flaw of Kafka, such as a setting or a default. [`finding`]
+//!    combines both kinds of cause, for every failure of a run.
+//! 6. [`deciding_event`] finds the event that decided a failure. [`mod@slice`] selects the events that led to it, by
+//!    following their causes backwards from the violation.
+
+pub mod attribution;
+pub mod case;
+pub mod change;
+pub mod confirm;
+pub mod deciding_event;
+mod deleted_producer_state;
+mod evidence;
+pub mod executor;
+pub mod explain;
+pub mod failing_run;
+pub mod failure;
+pub mod finding;
+pub mod fixing_changes;
+pub mod known;
+pub mod limit;
+mod missed_epoch_start;
+mod missed_tombstone;
+pub mod only_known;
+mod prevention;
+mod related;
+pub mod rerun;
+pub mod scenario_causes;
+pub mod scope;
+pub mod search;
+pub mod slice;
+pub mod step_words;
+
+pub use confirm::Support;

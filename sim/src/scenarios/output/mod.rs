@@ -1,0 +1,21 @@
+//! Reporting on scenario runs: comparison with the expected result, printed runs and tables, comparisons between runs,
+//! and generated documentation pages.
+
+mod chapters;
+pub mod course;
+pub mod deciding_rule;
+#[cfg(test)]
+mod experience_tests;
+pub mod find;
+pub mod matrix;
+pub mod matrix_data;
+mod questions;
+pub mod range;
+pub mod reference;
+pub mod report;
+mod search_words;
+mod setup;
+#[cfg(test)]
+mod summary_tests;
+pub mod sweep;
+pub mod what_if;

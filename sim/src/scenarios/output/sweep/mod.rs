@@ -1,0 +1,321 @@
+//! Runs one scenario with every combination of the given setting values (a sweep), and prints a table that compares the
+//! runs.
+//!
+//! The values override the settings in the scenario file ([`simulator::scenarios::given`]), so the file's expected results
+//! do not apply. A run continues after a failed `expect` step. The failure is reported in the `as expected` column and
+//! below the table.
+//!
+//! The first columns show the effects on clients ([`simulator::simulation::figures`]): lost, failed and unanswered records,
+//! the longest wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks
+//! all writes would look safe, because it loses no records. Other statistics get a column only if they differ between
+//! rows. Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has
+//! them. If `machines` limits the brokers' hardware, the table also shows the busiest broker's load and ISR
+//! changes.
+//!
+//! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
+//! ([`Spread`]). Rates are averaged over the simulated time from the end of cluster startup to the end of the run. A
+//! record that is neither acknowledged nor failed counts as not written.
+
+mod columns;
+mod sheet;
+mod spread;
+
+pub use sheet::Sheet;
+pub use spread::{Sample, Spread, example, text as text_of_seeds};
+#[cfg(feature = "cli")]
+pub use spread::{each_run, sheet_of_seeds};
+
+use crate::scenarios::output::report::{judged, left_the_file};
+use columns::{COLUMNS, Visibility};
+use kafka::time::Micros;
+use serde_json::{Value as Json, json};
+use sheet::Line;
+use simulator::observers::checkers::client_side::duplicates_and_disorder;
+use simulator::observers::metrics::load::Totals;
+use simulator::observers::metrics::{IsrChanges, Story};
+use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::scenarios::given::Given;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{Aborted, RunResult, Unmet};
+use simulator::simulation::figures::{Experience, Figures};
+use std::collections::BTreeSet;
+
+/// The maximum number of combinations of setting values with which one command runs a scenario. A request for more
+/// combinations is assumed to be a mistake.
+const MOST_RUNS: usize = 1000;
+
+/// The name of a setting, and the values to run the scenario with, in order.
+pub type Axis = (String, Vec<String>);
+
+/// Takes a list of values for each setting, and returns every combination that has one value per setting. From one
+/// combination to the next, the value of the last setting changes most often.
+///
+/// # Errors
+/// If a setting is given twice, or if there are too many combinations.
+pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
+    let mut seen = BTreeSet::new();
+    if let Some((name, _)) = axes.iter().find(|(name, _)| !seen.insert(name)) {
+        let problem = Problem::new(format!("`--set {name}` is given twice"));
+        return Err(problem.help(format!("list all values of the setting in one option: --set {name}=1,2,3")));
+    }
+    let runs = axes.iter().fold(1usize, |runs, (_, values)| runs.saturating_mul(values.len()));
+    if runs > MOST_RUNS {
+        return Err(Problem::new(format!(
+            "the given setting values have {runs} combinations, but at most {MOST_RUNS} can be run"
+        )));
+    }
+    let mut points = vec![Vec::new()];
+    for (name, values) in axes {
+        let with = |point: Vec<Given>| {
+            let one = |value: &String| [point.clone(), vec![(name.clone(), value.clone())]].concat();
+            values.iter().map(one).collect::<Vec<_>>()
+        };
+        points = points.into_iter().flat_map(with).collect();
+    }
+    Ok(points)
+}
+
+/// The values of one run that are drawn in the chart that compares settings: what happened to the records, and the
+/// longest waits.
+pub struct Bars {
+    /// The number of records that were written and not lost.
+    pub kept: u64,
+    /// The number of records that were written and then lost.
+    pub lost: u64,
+    /// The number of records that the producer reported as failed.
+    pub failed: u64,
+    /// The number of records that were neither acknowledged nor reported as failed, or that were never sent.
+    pub unanswered: u64,
+    /// The longest time that a partition had no leader.
+    pub leaderless: Micros,
+    /// The longest time that a producer waited for a record to be acknowledged or to fail.
+    pub waited: Micros,
+}
+
+/// One row of the table that compares settings: the settings and the outcome of one run.
+pub struct Row {
+    given: Vec<Given>,
+    verdict: String,
+    /// The statistics that the table comparing settings shows for this run, or `None` if the run was aborted.
+    came: Option<Measured>,
+}
+
+/// The statistics of one completed simulation run, from which the table that compares settings is filled.
+struct Measured {
+    story: Story,
+    lasted: Micros,
+    figures: Figures,
+    experience: Experience,
+    /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
+    noticed: (u64, u64),
+    /// The name and load of the broker whose request handlers were least idle, if the scenario has `machines`.
+    busiest: Option<(String, Totals)>,
+    isr_changes: IsrChanges,
+    missed: Vec<Unmet>,
+    json: Json,
+}
+
+impl Measured {
+    fn of(result: &RunResult, json: Json) -> Measured {
+        let story = result.world.metrics.story.clone();
+        let busiest = result.world.metrics.busiest_broker();
+        Measured {
+            lasted: result.ended.since(story.began),
+            figures: result.figures.clone(),
+            experience: result.experience(),
+            missed: left_the_file(result).cloned().collect(),
+            noticed: duplicates_and_disorder(&result.world.checks),
+            busiest: busiest.map(|(node, totals)| (result.world.nodes.name(node).to_owned(), totals.clone())),
+            isr_changes: result.world.metrics.isr_changes,
+            json,
+            story,
+        }
+    }
+
+    /// Returns the run's verdict, preceded by the groups and consumers that are stuck.
+    fn after_stalls(&self, verdict: String) -> String {
+        [self.experience.stuck_readers(), vec![verdict]].concat().join("; ")
+    }
+
+    /// Returns the load of the busiest broker, or `None` if no entry of `machines` limited a broker's hardware.
+    fn load(&self) -> Option<&Totals> {
+        self.busiest.as_ref().map(|(_, totals)| totals)
+    }
+}
+
+impl Row {
+    /// Builds one run's row in the table that compares settings. The run must have had metrics enabled.
+    pub fn new(
+        given: Vec<Given>,
+        run: Result<RunResult, Box<Aborted>>,
+        json: impl Fn(&RunResult) -> Json,
+    ) -> Row {
+        let result = match run {
+            Ok(result) => result,
+            Err(aborted) => {
+                let reason = &aborted.problem.what;
+                return Row { given, verdict: format!("run aborted: {reason}"), came: None };
+            }
+        };
+        let came = Measured::of(&result, json(&result));
+        Row { given, verdict: came.after_stalls(judged(&result)), came: Some(came) }
+    }
+
+    /// Returns one row of the table that compares settings as JSON: the overridden settings and the outcome of the run.
+    pub fn json(&self) -> Json {
+        let set: serde_json::Map<String, Json> =
+            self.given.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
+        let Some(came) = &self.came else { return json!({ "set": set, "broken_off": self.verdict }) };
+        let Measured { story, lasted, figures, missed, json, .. } = came;
+        let mut object = json!({
+            "set": set,
+            "story_ms": lasted.millis(),
+            "records_written": story.written,
+            "records_failed": story.failed,
+            "records_read": story.read,
+            "records_sent_again": story.retried,
+            "batches_sent": story.batches.0,
+            "bytes_sent": story.bytes,
+            "connections_timed_out": story.timed_out,
+            "mean_wait_us": figures.mean_wait.map(|wait| wait.0),
+            "longest_wait_us": figures.waited().0,
+            "as_the_file_expects": missed.is_empty(),
+            "missed": missed.iter().map(Unmet::to_string).collect::<Vec<_>>(),
+        });
+        if let Some((broker, _)) = &came.busiest {
+            object["busiest_broker"] = broker.as_str().into();
+            for column in COLUMNS.iter().filter(|column| column.visibility == Visibility::WithMachines) {
+                object[column.key] = column.json((column.value)(came));
+            }
+        }
+        if let (Json::Object(object), Json::Object(run)) = (&mut object, json) {
+            // Omit the JSON keys that compare the run with the result that the scenario file expects. That expected
+            // result does not apply to a run with overridden settings.
+            let left_out = ["expected", "as_expected", "differences", "unmet"];
+            let entries = run.iter().filter(|(key, _)| !left_out.contains(&key.as_str()));
+            object.extend(entries.map(|(key, value)| (key.clone(), value.clone())));
+        }
+        object
+    }
+
+    /// Returns the record counts and the longest waits of this run, for the bar chart that compares settings. Returns
+    /// `None` if the run was aborted.
+    pub fn bars(&self) -> Option<Bars> {
+        self.came.as_ref().map(|Measured { figures, .. }| Bars {
+            kept: figures.written.saturating_sub(figures.lost),
+            lost: figures.lost,
+            failed: figures.failed(),
+            unanswered: figures.unanswered + figures.never_sent,
+            leaderless: figures.leaderless(),
+            waited: figures.waited(),
+        })
+    }
+
+    /// Returns the settings that the user overrode for this run, as `name=value` pairs separated by spaces.
+    pub fn name(&self) -> String {
+        let given: Vec<String> = self.given.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        given.join(" ")
+    }
+
+    /// Returns a text that gives the correctness properties that this run violated and the records that it lost.
+    pub fn verdict(&self) -> &str {
+        &self.verdict
+    }
+
+    fn line(&self) -> Line {
+        let cells = |came: &Measured| COLUMNS.iter().map(|column| column.cell(came)).collect();
+        let expected = match self.came.as_ref().map(|came| came.missed.len()) {
+            None => "",
+            Some(0) => "yes",
+            Some(_) => "no",
+        };
+        Line {
+            given: self.given.iter().map(|(_, value)| value.clone()).collect(),
+            label: None,
+            cells: self.came.as_ref().map(cells),
+            expected: expected.to_owned(),
+            verdict: self.verdict.clone(),
+        }
+    }
+}
+
+/// Formats the table that compares runs with different settings. Below the table, explains its columns and lists the
+/// scenario's expectations that some runs did not meet.
+pub fn text(rows: &[Row]) -> String {
+    let (names, lines) = lines_of(rows);
+    let text = sheet::text(&names, &lines);
+    let missed = rows.iter().filter_map(|row| {
+        let missed = &row.came.as_ref()?.missed[..];
+        (!missed.is_empty()).then_some((&row.given[..], String::new(), missed))
+    });
+    text + &left(missed)
+}
+
+/// Returns the table that [`text`] formats, without a limit on its width.
+pub fn sheet_of(rows: &[Row]) -> Sheet {
+    let (names, lines) = lines_of(rows);
+    Sheet::new(&names, &lines)
+}
+
+/// Returns the names of the varied settings, and the lines of the table.
+fn lines_of(rows: &[Row]) -> (Vec<String>, Vec<Line>) {
+    (rows.first().map_or(Vec::new(), |row| names(&row.given)), rows.iter().map(Row::line).collect())
+}
+
+/// Formats a report of the scenario file's expectations that some runs did not meet. Each item of `runs` describes one
+/// combination of settings:
+///
+/// - the overridden settings;
+/// - a text that says how many runs missed an expectation, and gives the seed of one such run;
+/// - the expectations that were not met.
+fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
+    // If several combinations of settings failed the same expectations, list those combinations together.
+    let mut left: Vec<(Vec<String>, String)> = Vec::new();
+    for (given, of, missed) in runs {
+        let given: Vec<String> = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let given = given.join(" ") + &of;
+        let missed =
+            missed.iter().map(|Unmet { what: expectation, place, .. }| format!("  {place}: {expectation}"));
+        let missed: String =
+            missed.flat_map(|line| wrapped(&line, PAGE)).map(|line| format!("{line}\n")).collect();
+        match left.iter_mut().find(|(_, known)| *known == missed) {
+            Some((with, _)) => with.push(given),
+            None => left.push((vec![given], missed)),
+        }
+    }
+    let mut text = String::new();
+    for (with, missed) in left {
+        let settings = with.join(" or with ");
+        let heading =
+            format!("The runs with {settings} did not meet these expectations of the scenario file:");
+        text += &format!("\n{}\n{missed}", wrapped(&heading, PAGE).join("\n"));
+    }
+    text
+}
+
+/// Returns the names of the settings that the user overrode with `--set`, without their values.
+fn names(given: &[Given]) -> Vec<String> {
+    given.iter().map(|(name, _)| name.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn axis(name: &str, values: &[&str]) -> Axis {
+        (name.to_owned(), values.iter().map(|value| (*value).to_owned()).collect())
+    }
+
+    #[test]
+    fn several_settings_make_a_grid() {
+        let points = grid(&[axis("acks", &["1", "all"]), axis("linger.ms", &["0", "5", "20"])]).unwrap();
+        let point = |index: usize| points[index].iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>();
+        assert_eq!(
+            (points.len(), point(0), point(1), point(5)),
+            (6, vec!["1", "0"], vec!["1", "5"], vec!["all", "20"])
+        );
+        assert!(grid(&[axis("acks", &["1"]), axis("acks", &["0"])]).is_err());
+        let many = ["1"; 100];
+        assert!(grid(&[axis("a", &many), axis("b", &many)]).is_err());
+    }
+}
