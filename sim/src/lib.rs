@@ -33,7 +33,7 @@ mod formats;
 
 mod scenarios;
 
-mod search;
+pub mod search;
 
 mod analysis;
 

@@ -3,8 +3,8 @@
 //! This package is a part of `trial`. Only the items that `trial` exports are covered by its compatibility promise.
 
 // `cargo test NAME` compiles the tests of a library in spite of `test = false`. With optimization that takes minutes,
-// so the crate is empty then. The package in `unit-tests/` runs the tests.
-#![cfg(any(not(test), feature = "unit-tests", rust_analyzer))]
+// so the crate is empty then. Its tests are in `sim/tests/simulator/`.
+#![cfg(any(not(test), rust_analyzer))]
 #![allow(missing_docs, reason = "most public items are public only for the package `trial`")]
 #![cfg_attr(
     not(feature = "cli"),

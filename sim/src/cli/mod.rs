@@ -26,6 +26,7 @@ mod follow;
 mod help;
 mod identity;
 mod interrupt;
+pub(crate) mod log;
 mod museum;
 mod name;
 pub mod new;
@@ -80,7 +81,7 @@ pub fn main() -> ExitCode {
         fit_into(columns.into());
     }
     if let Some(filter) = &arguments.log
-        && let Err(error) = simulator::base::tracing_log::set_up(filter)
+        && let Err(error) = log::set_up(filter)
     {
         return bad_input(&out, &Problem::new(format!("`--log {filter}`: {error}")));
     }

@@ -19,6 +19,8 @@ pub mod recording;
 pub mod scenario;
 #[doc(hidden)]
 pub mod shrink;
+#[doc(hidden)]
+pub mod tracing_log;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod upgrade;
@@ -31,5 +33,5 @@ pub mod why;
 pub use simulator::compat::{checkers, world};
 #[doc(hidden)]
 pub use simulator::compat::{
-    disk, figures, kernel, limits, metrics, moments, net, outages, record_name, trace, tracing_log,
+    disk, figures, kernel, limits, metrics, moments, net, outages, record_name, trace,
 };

@@ -11,7 +11,7 @@ const WEIGHT: u64 = 1 << 16;
 /// histogram has at most 900 entries for each power of ten.
 #[derive(Clone, Default, Debug)]
 pub struct Histogram {
-    weights: BTreeMap<u64, u64>,
+    pub weights: BTreeMap<u64, u64>,
     /// The sum of `weights`.
     weight: u64,
     pub count: u64,
@@ -80,23 +80,5 @@ impl Histogram {
             below += u128::from(*weight) * 1000;
             (below >= wanted).then_some(Micros(*duration))
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn percentiles_have_three_significant_digits_and_need_bounded_memory() {
-        let mut histogram = Histogram::default();
-        assert_eq!((histogram.mean(), histogram.quantile(500), histogram.max()), (None, None, None));
-        (1..=12_345).for_each(|micros| histogram.record(Micros(micros)));
-        assert_eq!(
-            (histogram.quantile(500), histogram.quantile(990)),
-            (Some(Micros(6170)), Some(Micros(12_200)))
-        );
-        assert_eq!((histogram.mean(), histogram.max()), (Some(Micros(6173)), Some(Micros(12_345))));
-        assert_eq!(histogram.weights.len(), 999 + 900 + 24);
     }
 }

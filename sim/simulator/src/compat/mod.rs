@@ -36,6 +36,4 @@ pub mod outages;
 pub mod record_name;
 #[doc(hidden)]
 pub mod trace;
-#[doc(hidden)]
-pub mod tracing_log;
 pub mod world;

@@ -19,7 +19,7 @@ pub const SCENARIOS: &str = "scenarios";
 pub const MUSEUM: &str = "museum.json";
 
 /// The path and text of each built-in file, sorted by path.
-static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+pub static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
     const EMBEDDED: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/builtin.rs"));
     let Some(package) = option_env!("TRIAL_READS_FILES_FROM") else { return EMBEDDED.to_vec() };
     let read = |(name, path): (String, PathBuf)| (&*name.leak(), &*listing::read(&path).leak());
@@ -27,7 +27,7 @@ static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
 });
 
 /// The former and the current short name of each scenario that was renamed.
-fn renamed() -> impl Iterator<Item = (&'static str, &'static str)> {
+pub fn renamed() -> impl Iterator<Item = (&'static str, &'static str)> {
     include_str!("builtin/renamed.tsv").lines().filter_map(|line| line.split_once('\t'))
 }
 
@@ -113,7 +113,7 @@ fn spellings(given: &Path) -> Vec<PathBuf> {
 
 /// Converts a relative path to text with `/` as the separator on every system. `None` if the path is absolute or
 /// contains `..`.
-fn name_of(path: &Path) -> Option<String> {
+pub fn name_of(path: &Path) -> Option<String> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let parts: Option<Vec<&str>> = parts
         .map(|part| match part {
@@ -122,58 +122,4 @@ fn name_of(path: &Path) -> Option<String> {
         })
         .collect();
     parts.map(|parts| parts.join("/")).filter(|name| !name.is_empty())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn files_are_found_by_what_people_call_them() {
-        let whole = "scenarios/truncation/high-watermark.json";
-        let text = text(Path::new(whole)).expect("it is built in");
-        assert!(text.starts_with('{') && scenarios().any(|(name, _)| name == "truncation/high-watermark"));
-        for (given, meant) in [
-            ("no-such-folder/truncation/high-watermark", None),
-            ("/truncation/high-watermark", None),
-            ("../truncation/high-watermark", None),
-            ("", None),
-            ("/", None),
-            ("truncation/high-watermark", Some(whole)),
-            ("./truncation/high-watermark.json", Some(whole)),
-            ("scenarios/truncation/high-watermark", Some(whole)),
-            ("truncation", Some("scenarios/truncation")),
-        ] {
-            let found = locate(Path::new(given));
-            assert_eq!(
-                name_of(&found),
-                meant.map_or(name_of(Path::new(given)), |meant| Some(meant.to_owned()))
-            );
-            assert_eq!(is_known(&found), meant.is_some(), "{given}");
-        }
-    }
-
-    fn is_known(path: &Path) -> bool {
-        text(path).is_some() || !below(path).is_empty()
-    }
-
-    #[test]
-    fn former_names_and_folders_resolve_to_the_renamed_scenarios() {
-        assert!(renamed().count() > 114);
-        for (former, current) in renamed() {
-            assert!(text(&path_of(former)).is_none(), "the former name {former} is in use again");
-            assert!(text(&path_of(current)).is_some(), "{current} does not exist");
-            for given in [PathBuf::from(former), path_of(former)] {
-                assert_eq!(locate(&given), path_of(current));
-            }
-        }
-        assert_eq!(below(&locate(Path::new("fixes"))).len(), 80);
-    }
-
-    #[test]
-    fn every_file_is_built_in_and_sorted() {
-        assert!(FILES.is_sorted_by_key(|(name, _)| name), "`text` uses a binary search");
-        assert!(scenarios().count() > 130 && below(Path::new("sim/vectors/clusters")).len() > 3);
-        assert!(text(Path::new(MUSEUM)).is_some() && below(Path::new("scenarios/trunc")).is_empty());
-    }
 }

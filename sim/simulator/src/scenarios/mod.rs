@@ -24,5 +24,5 @@ pub use check::{eras, given, names, order, settings, several, validate};
 pub use grammar::{cluster, file, groups, own_assignor, step, words};
 pub use run::observe;
 pub use run::plan;
-pub(crate) use syntax::strict;
+pub use syntax::strict;
 pub use syntax::{problem, source, write};

@@ -27,7 +27,7 @@ impl World {
 
     /// Calls the callback `see` for every request in the cluster that has been sent, but that its receiver has not yet
     /// handled.
-    pub(crate) fn under_way(&self, see: &mut dyn FnMut(&Request)) {
+    pub fn under_way(&self, see: &mut dyn FnMut(&Request)) {
         let mut packet = |packet: &Packet| {
             if let Packet::Request { request, .. } = packet {
                 see(request);

@@ -453,7 +453,7 @@ pub mod what_if {
     pub use simulator::scenarios::check::variations::WhatIf;
 
     pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<ValidScenario, Problem> {
-        Convert::from_working(working::changed(&parsed.to_working(), change))
+        Convert::from_working(simulator::scenarios::check::variations::changed(&parsed.to_working(), change))
     }
 
     pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult) -> String {

@@ -66,10 +66,10 @@ pub fn category_of(mutation: &str) -> BugCategory {
 }
 
 /// One trial, without and with a planted bug.
-pub struct PlantedTrial {
-    pub sound: Question,
-    pub mutated: Question,
-    pub seed: u64,
+pub(crate) struct PlantedTrial {
+    pub(crate) sound: Question,
+    pub(crate) mutated: Question,
+    pub(crate) seed: u64,
 }
 
 impl PlantedTrial {

@@ -161,3 +161,22 @@ fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {
         .help("use a separate `--corpus` directory for each release, profile and cluster")),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use simulator::search::causes::executor::Alone;
+
+    #[test]
+    fn a_corpus_that_has_used_the_largest_trial_number_is_not_continued() {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let question = Question::read("3.9", &[], "elections", &[]).expect("the profile exists");
+        let store = Store::open(directory.path(), Part::WHOLE).expect("the directory is writable");
+        let new = || GuidedSearch::new(&question, u64::MAX, Part::WHOLE);
+        let mut search = new();
+        search.run_batches(1, &Alone, &|| false);
+        store.save(&search).expect("the file can be written");
+        let problem = store.restore(&mut new()).expect_err("no trial number is left");
+        assert!(problem.to_string().contains("largest trial number"), "{problem}");
+    }
+}

@@ -84,11 +84,9 @@ macro_rules! displayed {
     )*};
 }
 
-mod conditions;
-mod file;
-mod role;
-mod steps;
-#[cfg(test)]
-mod tests;
+pub mod conditions;
+pub mod file;
+pub mod role;
+pub mod steps;
 
 pub use {conditions::*, file::*, role::Role, steps::*};

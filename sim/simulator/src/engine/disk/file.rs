@@ -24,11 +24,11 @@ use std::sync::Arc;
 
 /// The data that one append wrote to a simulated file, or the part of that data that remains after a truncation.
 #[derive(Clone, Debug)]
-pub(super) struct Piece {
-    pub(super) start: u64,
-    pub(super) extent: Extent,
+pub struct Piece {
+    pub start: u64,
+    pub extent: Extent,
     /// Whether all the data of this append is still in the file. It is false if a truncation removed part of the data.
-    pub(super) whole: bool,
+    pub whole: bool,
 }
 
 /// The contents of a simulated file.
@@ -49,7 +49,7 @@ pub struct File {
 }
 
 impl Piece {
-    pub(super) fn end(&self) -> u64 {
+    pub fn end(&self) -> u64 {
         self.start + self.extent.length()
     }
 

@@ -24,13 +24,13 @@
 pub(crate) mod accesses;
 mod discard;
 mod entries;
-mod file;
+pub mod file;
 pub mod listing;
 mod operations;
-mod packed;
-mod shrunk;
+pub mod packed;
+pub mod shrunk;
 mod tree;
-mod volumes;
+pub mod volumes;
 pub mod write_back;
 
 #[cfg(feature = "cli")]

@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The number of appends to a file that are stored and compressed together as one chunk. It is small for two reasons: a
 /// file's latest appends stay uncompressed until they fill a chunk, and reading one append decompresses its whole
 /// chunk.
-pub(super) const CHUNK: usize = 16;
+pub const CHUNK: usize = 16;
 
 /// The bytes of memory that one uncompressed append to a file ([`Piece`]) needs in addition to its record batch body.
 pub(super) const LOOSE: u64 = 128;
@@ -59,14 +59,14 @@ fn is_blank(bytes: &Bytes) -> bool {
 
 /// A section of a simulated file that holds the data of [`CHUNK`] consecutive appends. It may be compressed.
 #[derive(Clone, Debug)]
-pub(super) enum Chunk {
+pub enum Chunk {
     Loose(Arc<Vec<Piece>>),
     Packed(Arc<Packed>),
     Shrunk(Arc<Shrunk>),
 }
 
 #[derive(Debug)]
-pub(super) struct Packed {
+pub struct Packed {
     start: u64,
     length: u32,
     compressed: Box<[u8]>,
@@ -196,7 +196,7 @@ struct Pool {
 impl Pool {
     /// Compresses a chunk of a simulated file. If another replica already has an identical compressed chunk, reuses
     /// that one, because comparing bytes is much faster than compressing them.
-    fn pack(&mut self, start: u64, bytes: &[u8], marks: Box<[Mark]>) -> Arc<Packed> {
+    pub fn pack(&mut self, start: u64, bytes: &[u8], marks: Box<[Mark]>) -> Arc<Packed> {
         let key = xxh3_64(bytes);
         let is_same = |known: &Arc<Packed>| {
             (known.start, known.length as usize) == (start, bytes.len())
@@ -246,54 +246,8 @@ impl Packed {
         Piece { start: self.start + u64::from(mark.start), extent, whole: mark.whole }
     }
 
-    fn pieces(&self) -> Vec<Piece> {
+    pub fn pieces(&self) -> Vec<Piece> {
         let bytes = self.bytes();
         (0..self.marks.len()).map(|number| self.piece(number, &bytes)).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_packed_chunk_holds_the_same_pieces() {
-        let mut start = 1000;
-        let pieces = (0..CHUNK).map(|number| {
-            let body = Bytes::from(vec![number as u8; number % 7 + 1]);
-            let extent =
-                if number % 3 == 0 { Extent::plain(body) } else { Extent::batch([number as u8; 61], body) };
-            let piece = Piece { start, extent, whole: number % 5 != 0 };
-            start = piece.end();
-            piece
-        });
-        let loose = Chunk::new(pieces.collect());
-        let mut packed = loose.clone();
-        packed.pack();
-        assert!(matches!(packed, Chunk::Packed(_)));
-        assert_eq!((packed.start(), packed.end()), (loose.start(), loose.end()));
-        for position in loose.start()..loose.end() {
-            let (one, other) = (packed.find(position), loose.find(position));
-            assert_eq!((one.start, &one.extent), (other.start, &other.extent), "at {position}");
-        }
-        let shape = |chunk: &Chunk| -> Vec<(u64, Extent, bool)> {
-            chunk.pieces().iter().map(|piece| (piece.start, piece.extent.clone(), piece.whole)).collect()
-        };
-        assert_eq!(shape(&packed), shape(&loose));
-        let mut twin = loose.clone();
-        twin.pack();
-        assert!(
-            matches!((&packed, &twin), (Chunk::Packed(one), Chunk::Packed(two)) if Arc::ptr_eq(one, two))
-        );
-        packed.loosen();
-        assert_eq!(shape(&packed), shape(&loose));
-    }
-
-    #[test]
-    fn large_pieces_stay_shared() {
-        let extent = Extent::plain(vec![1; 1000].into());
-        let mut chunk = Chunk::new(vec![Piece { start: 0, extent, whole: true }]);
-        chunk.pack();
-        assert!(matches!(chunk, Chunk::Loose(_)));
     }
 }

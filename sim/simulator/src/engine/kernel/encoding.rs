@@ -544,7 +544,7 @@ fn epoch(epoch: Option<LeaderEpoch>) -> i32 {
 }
 
 #[inline]
-fn error(error: Option<KafkaError>) -> i32 {
+pub fn error(error: Option<KafkaError>) -> i32 {
     error.map_or(0, |error| i32::from(error.code()))
 }
 

@@ -25,7 +25,7 @@ pub fn host_name() -> &'static str {
 
 /// Advances madsim's clock to the simulation's virtual time. Called after a series of events, not after every event.
 #[cfg(all(madsim, feature = "madsim"))]
-pub(crate) fn follow(now: kafka::time::Time) {
+pub fn follow(now: kafka::time::Time) {
     if let Some(clock) = madsim::time::TimeHandle::try_current() {
         let now = std::time::Duration::from_micros(now.0);
         clock.advance(now.saturating_sub(clock.elapsed()));
@@ -34,26 +34,6 @@ pub(crate) fn follow(now: kafka::time::Time) {
 
 /// Does nothing: without madsim there is no runtime clock to advance.
 #[cfg(not(all(madsim, feature = "madsim")))]
-pub(crate) fn follow(now: kafka::time::Time) {
+pub fn follow(now: kafka::time::Time) {
     let _ = now;
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use kafka::time::Time;
-
-    #[test]
-    fn a_run_gives_its_result_and_its_clock_follows() {
-        let elapsed = host(7, || {
-            follow(Time(2_500_000));
-            follow(Time(1_000_000));
-            #[cfg(all(madsim, feature = "madsim"))]
-            return madsim::time::TimeHandle::current().elapsed().as_millis();
-            #[cfg(not(all(madsim, feature = "madsim")))]
-            return 2500;
-        });
-        assert_eq!(elapsed, 2500);
-        follow(Time(1));
-    }
 }

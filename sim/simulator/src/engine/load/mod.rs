@@ -25,15 +25,15 @@ mod copies;
 mod footprint;
 mod handlers;
 mod incoming;
-mod page_cache;
+pub mod page_cache;
 mod pool;
 mod processors;
-mod reports;
-mod resource;
+pub mod reports;
+pub mod resource;
 mod spec;
 mod step;
 mod storage;
-mod usage;
+pub mod usage;
 
 #[cfg(feature = "cli")]
 pub use call::request_size;

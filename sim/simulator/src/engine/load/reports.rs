@@ -208,7 +208,7 @@ impl BrokerMachine {
 }
 
 /// Divides `threads` among activities in proportion to their `times`, by the largest remainder.
-fn apportion(threads: u64, mut times: [u64; 3]) -> [u64; 3] {
+pub fn apportion(threads: u64, mut times: [u64; 3]) -> [u64; 3] {
     let time_of_one = times.iter().sum::<u64>() / threads.max(1);
     let mut counts = [0; 3];
     for _ in 0..threads {
@@ -217,16 +217,4 @@ fn apportion(threads: u64, mut times: [u64; 3]) -> [u64; 3] {
         counts[longest] += 1;
     }
     counts
-}
-
-#[cfg(test)]
-mod tests {
-    use super::apportion;
-
-    #[test]
-    fn each_thread_is_counted_for_one_activity() {
-        assert_eq!(apportion(3, [2, 999, 1999]), [0, 1, 2]);
-        assert_eq!(apportion(1, [40, 30, 30]), [1, 0, 0]);
-        assert_eq!(apportion(8, [0, 500, 0]), [0, 8, 0]);
-    }
 }

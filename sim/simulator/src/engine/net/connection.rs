@@ -173,12 +173,12 @@ impl Connection {
 /// reused.
 #[derive(Clone, Default)]
 pub struct Connections {
-    slots: Vec<Slot>,
+    pub slots: Vec<Slot>,
     free: Vec<u16>,
 }
 
 #[derive(Clone, Default)]
-struct Slot {
+pub struct Slot {
     uses: u16,
     connection: Option<Connection>,
 }
@@ -243,25 +243,5 @@ impl Connections {
     /// Returns the number of connections.
     pub fn count(&self) -> usize {
         self.slots.iter().filter(|slot| slot.connection.is_some()).count()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn connection_ids_are_never_reused() {
-        let mut connections = Connections::default();
-        let first = connections.open(NodeId(1), NodeId(2), Channel::Data);
-        connections.reap(first);
-        assert!(connections.get(first).is_some(), "a connection in use is not removed");
-        connections.get(first).unwrap().opener_end = OpenerEnd::Closed;
-        connections.reap(first);
-        assert!(connections.get(first).is_none());
-        let second = connections.open(NodeId(1), NodeId(2), Channel::Data);
-        assert_ne!(first, second);
-        assert!(connections.get(first).is_none() && connections.get(second).is_some());
-        assert_eq!((connections.count(), connections.slots.len()), (1, 1), "the slot is reused");
     }
 }

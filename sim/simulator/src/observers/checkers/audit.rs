@@ -64,7 +64,7 @@ pub struct Audit {
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
     /// The transactional batches in the leaders' logs, each with the outcome of its transaction.
-    pub(super) written: Written,
+    pub written: Written,
     /// The records that retention or DeleteRecords deleted before a consumer or consumer group had read them.
     pub deleted_unread: Vec<DeletedUnread>,
     /// The deleted keys whose tombstone expired before a consumer or consumer group read it. That consumer or group

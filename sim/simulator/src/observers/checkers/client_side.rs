@@ -114,12 +114,7 @@ impl Anomaly {
 
 impl Kind {
     /// Explains `count` anomalies of this kind, of which data loss has caused `by_loss`. See [`Anomaly::because`].
-    pub(super) fn because(
-        self,
-        count: usize,
-        by_loss: usize,
-        violations: &[Violation],
-    ) -> Option<&'static str> {
+    pub fn because(self, count: usize, by_loss: usize, violations: &[Violation]) -> Option<&'static str> {
         let (properties, why) = self.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
         let why = match (self, by_loss) {
@@ -145,7 +140,7 @@ impl Kind {
 /// Detects anomalies that are visible only at the time of a `poll`, such as skipped or repeated records. Stores each
 /// consumer's position and the anomalies found so far. Other anomalies are found at the end of the run.
 #[derive(Clone, Default, Debug)]
-pub(super) struct ClientSide {
+pub struct ClientSide {
     /// Each consumer's position after its last poll. A seek, an assignment or a rebalance clears it.
     positions: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
     /// The highest position that any consumer has reached in each partition.
@@ -154,7 +149,7 @@ pub(super) struct ClientSide {
 }
 
 impl ClientSide {
-    pub(super) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+    pub fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         match handed {
             Handed::Assignment => self.forget(node, |_| true),
             Handed::Position(partition) => self.forget(node, |known| known == partition),
@@ -185,7 +180,7 @@ impl ClientSide {
     }
 
     /// Looks for skipped or repeated offsets when a consumer returns a result to its application.
-    pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, history: &History) {
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, history: &History) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
                 let read_to = Arc::make_mut(&mut self.read_to).entry(*partition).or_insert(*position);
@@ -241,57 +236,4 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
 pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
     let disorder = anomalies::nonmonotonic_sends(checks);
     (anomalies::duplicates(checks).count() as u64, (disorder.count() - disorder.by_loss()) as u64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use kafka::ids::BrokerId;
-
-    fn polled(from: i64, position: i64) -> Delivery {
-        Delivery::Polled {
-            partition: TopicPartition::new("t", 0),
-            from: Offset(from),
-            position: Offset(position),
-            batches: Vec::new(),
-            broker: BrokerId(0),
-            high_watermark: Offset(100),
-        }
-    }
-
-    fn kinds(side: &ClientSide) -> Vec<Kind> {
-        side.found.iter().map(|(kind, ..)| *kind).collect()
-    }
-
-    #[test]
-    fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
-        let (reader, partition) = (NodeId(5), TopicPartition::new("t", 0));
-        let mut side = ClientSide::default();
-        side.on_delivery(reader, &polled(0, 3), &History::default());
-        side.on_delivery(reader, &polled(3, 5), &History::default());
-        assert_eq!((kinds(&side), side.read_to[&partition]), (vec![], Offset(5)));
-        side.on_handed(reader, &Handed::Position(partition));
-        side.on_delivery(reader, &polled(9, 10), &History::default());
-        side.on_delivery(NodeId(6), &polled(2, 3), &History::default());
-        assert_eq!(kinds(&side), [], "one consumer did a seek, and the other has just started");
-        side.on_delivery(reader, &polled(8, 9), &History::default());
-        assert_eq!(kinds(&side), [Kind::NonmonotonicPoll]);
-        side.on_delivery(reader, &polled(11, 12), &History::default());
-        assert_eq!(kinds(&side), [Kind::PollSkip, Kind::NonmonotonicPoll]);
-    }
-
-    #[test]
-    fn an_anomaly_that_violates_a_property_has_no_explanation() {
-        let anomaly = Anomaly { kind: Kind::NonmonotonicSend, about: vec!["m1".to_owned()], by_loss: 0 };
-        assert!(anomaly.because(&[]).is_some());
-        let violation = Violation {
-            property: "producer-order",
-            partition: TopicPartition::new("t", 0),
-            offset: Offset(1),
-            at: kafka::time::Time(0),
-            event: Default::default(),
-            report: Vec::new(),
-        };
-        assert_eq!(anomaly.because(&[violation]), None);
-    }
 }

@@ -38,12 +38,12 @@ pub struct Consumed {
 
 /// The records that `poll` has returned from one partition.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Reads {
+pub struct Reads {
     pub numbering: Numbering,
     /// The records that any reader has received.
     pub once: Spans<Number>,
     /// The records that some reader has received more than once.
-    again: Spans<Number>,
+    pub again: Spans<Number>,
     pub by_reader: BTreeMap<Reader, Spans<Number>>,
     /// The offset after the highest one that each reader has received from the current topic.
     read_to: BTreeMap<Reader, Offset>,
@@ -182,7 +182,7 @@ pub(super) fn exception_of_poll<'a>(delivery: &'a Delivery, era: &Era) -> Option
 /// A reader of records: either a consumer group, or a single consumer that has no group. The statistics count a record
 /// as read twice only if the same reader received it twice.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Reader {
+pub enum Reader {
     Group(Arc<str>),
     Alone(NodeId),
 }
@@ -206,7 +206,7 @@ impl Reader {
 }
 
 impl Reads {
-    fn add(&mut self, reader: &Reader, numbers: Range<Number>) {
+    pub fn add(&mut self, reader: &Reader, numbers: Range<Number>) {
         if !self.by_reader.contains_key(reader) {
             self.by_reader.insert(reader.clone(), Spans::default());
         }
@@ -243,25 +243,5 @@ impl Reads {
             present.add(last.last_offset + 1, offsets.end);
         }
         present.missing(offsets.start, offsets.end).into_iter().map(|(from, to)| from..to).collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_record_counts_once_however_often_it_is_read() {
-        let mut reads = Reads::default();
-        let mut add = |node, numbers| {
-            reads.add(&Reader::Alone(NodeId(node)), numbers);
-            (reads.once.len(), reads.again.len())
-        };
-        assert_eq!(add(7, 0..5), (5, 0));
-        assert_eq!(add(8, 0..5), (5, 0), "different readers do not repeat each other");
-        assert_eq!(add(7, 10..12), (7, 0));
-        assert_eq!(add(7, 4..11), (12, 2), "the records 4 and 10 are read again");
-        assert_eq!(add(7, 0..12), (12, 12), "all records have been read twice");
-        assert_eq!(add(7, 12..13), (13, 12));
     }
 }

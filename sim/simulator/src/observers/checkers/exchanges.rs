@@ -25,7 +25,7 @@ const MOST_WAITING: usize = 16;
 
 /// What a contract requires of a response.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Required {
+pub enum Required {
     /// An error. The server decides when the request arrives.
     Refusal,
     /// An error, if the reason still holds when the response leaves. The server may decide at any time until then.
@@ -50,7 +50,7 @@ pub(super) enum Required {
 
 /// A requirement on the response to one request.
 #[derive(Clone, Debug)]
-pub(super) struct Demand {
+pub struct Demand {
     pub property: &'static PropertyInfo,
     /// The partition whose log has the state that the demand follows from.
     pub partition: TopicPartition,
@@ -134,7 +134,7 @@ fn outcome(response: &Response, entry: Option<TopicPartition>) -> Option<Result<
 }
 
 /// Adds what the contracts require of the response of `server` to a request.
-pub(super) fn add_demands(server: &Process, (request, version): (&Request, i16), demands: &mut Vec<Demand>) {
+pub fn add_demands(server: &Process, (request, version): (&Request, i16), demands: &mut Vec<Demand>) {
     if let Some((controller, raft)) = server.as_controller() {
         match request {
             Request::Vote(vote) => return vote_conditions::on_request(raft, vote, demands),
@@ -164,7 +164,7 @@ pub(super) fn add_demands(server: &Process, (request, version): (&Request, i16),
 
 /// The parties of a request.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub(crate) struct Exchange {
+pub struct Exchange {
     pub client: NodeId,
     pub server: NodeId,
     pub reply_to: ReplyTo,
@@ -193,7 +193,7 @@ pub(super) struct Exchanges {
 impl Checks {
     /// Called just before a server handles a request.
     #[inline]
-    pub(crate) fn on_request(
+    pub fn on_request(
         &mut self,
         event: EventId,
         exchange: Exchange,
@@ -232,13 +232,7 @@ impl Checks {
 
     /// Called when a server sends a response, before any injected fault changes it.
     #[inline]
-    pub(crate) fn on_response(
-        &mut self,
-        event: EventId,
-        exchange: Exchange,
-        response: &Response,
-        nodes: &Nodes,
-    ) {
+    pub fn on_response(&mut self, event: EventId, exchange: Exchange, response: &Response, nodes: &Nodes) {
         if !self.on {
             return;
         }

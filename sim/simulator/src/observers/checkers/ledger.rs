@@ -197,7 +197,7 @@ pub struct Ledger {
     pub transactions: Transactions,
     /// Whether the scenario explicitly enables the property `exactly-once-append`. If so, the property is checked for
     /// every producer, not only for idempotent ones.
-    pub(super) once_for_all: bool,
+    pub once_for_all: bool,
 }
 
 /// The settings of a producer that determine its guarantees.
@@ -214,7 +214,7 @@ struct ProducerTerms {
 }
 
 impl Ledger {
-    pub(super) fn new(spec: &WorldSpec, in_force: &[String]) -> Ledger {
+    pub fn new(spec: &WorldSpec, in_force: &[String]) -> Ledger {
         let order_asked = in_force.iter().any(|name| name == super::properties::producer_order::INFO.name);
         let terms = spec.nodes.iter().enumerate().filter_map(|(index, node)| match &node.kind {
             NodeKind::Producer(config) => {
@@ -244,7 +244,7 @@ impl Ledger {
         Ledger { producers, transactions, once_for_all, ..Ledger::default() }
     }
 
-    pub(crate) fn on_handed(&mut self, producer: NodeId, handed: &Handed, at: Time) {
+    pub fn on_handed(&mut self, producer: NodeId, handed: &Handed, at: Time) {
         self.enter(producer, handed, 1, at);
     }
 
@@ -298,7 +298,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, at: Time, history: &History) {
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, at: Time, history: &History) {
         match delivery {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
@@ -513,7 +513,7 @@ impl Ledger {
     }
 
     /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.
-    pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
         let gone: Vec<SendId> = self.sends().filter(of_partition).map(|send| send.id).collect();

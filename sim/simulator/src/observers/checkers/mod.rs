@@ -32,12 +32,12 @@ pub mod client_side;
 pub mod consumed;
 pub mod consumption;
 mod deletion;
-pub(crate) mod exchanges;
+pub mod exchanges;
 pub mod excuse;
 pub mod external;
 pub mod from_scratch;
 pub mod ledger;
-mod list;
+pub mod list;
 pub mod memory;
 pub mod not_judged;
 mod numbering;
@@ -47,10 +47,8 @@ mod quorum_change;
 mod rebuilds;
 mod replica_change;
 pub mod share;
-mod spans;
+pub mod spans;
 mod stored_logs;
-#[cfg(test)]
-mod tests;
 mod unanswered;
 mod unread;
 
@@ -222,7 +220,7 @@ pub struct Checks {
     no_silent_gap: no_silent_gap::NoSilentGap,
     reset_for_cause: reset_for_cause::ResetForCause,
     bounded_poll_rate: bounded_poll_rate::BoundedPollRate,
-    groups: groups_seen::GroupsSeen,
+    pub groups: groups_seen::GroupsSeen,
     one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
     at_least_once: at_least_once::AtLeastOnce,
     shares: Arc<share::SharesSeen>,
@@ -629,7 +627,7 @@ impl Checks {
         }
     }
 
-    fn record_violations(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
+    pub fn record_violations(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
         for finding in findings {
             let Finding { property, partition, offset, report } = finding;
             if Arc::make_mut(&mut self.found).insert((property, partition, offset)) {

@@ -60,7 +60,7 @@ impl StoredBatch {
 
 /// The numbered batches of one partition.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Numbering {
+pub struct Numbering {
     batches: SharedList<StoredBatch>,
     by_place: SharedIndex,
     by_fingerprint: SharedIndex,

@@ -51,7 +51,7 @@ impl OwedResponse {
 impl Checks {
     /// Called with the effects of a step, before a slow machine delays them or a closed connection discards them.
     #[inline]
-    pub(crate) fn on_effects(&mut self, node: NodeId, effects: &[Effect]) {
+    pub fn on_effects(&mut self, node: NodeId, effects: &[Effect]) {
         self.owed_responses.retain(|OwedResponse { exchange, .. }| {
             let is_response =
                 |effect: &Effect| matches!(effect, Effect::Reply { to, .. } if *to == exchange.reply_to);
@@ -61,7 +61,7 @@ impl Checks {
 
     /// Reports the requests that a node has not answered in its last step, although they have nothing to wait for.
     #[inline]
-    pub(crate) fn check_owed_responses(&mut self, node: NodeId, event: EventId, nodes: &Nodes) {
+    pub fn check_owed_responses(&mut self, node: NodeId, event: EventId, nodes: &Nodes) {
         if self.owed_responses.iter().all(|owed| owed.exchange.server != node) {
             return;
         }

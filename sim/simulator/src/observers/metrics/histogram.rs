@@ -12,7 +12,7 @@ const HALF_LIFE: Micros = Micros(46_210_000);
 /// A histogram like those of a Kafka broker. `Mean` and `Max` cover all durations since the process started. The
 /// percentiles favour the last five minutes once there are more than 1028 durations.
 #[derive(Clone, Default, Debug)]
-pub(super) struct BiasedHistogram {
+pub struct BiasedHistogram {
     pub all: Histogram,
     /// The number of times that old values have lost half their weight, from time zero to the latest measurement.
     period: u64,
@@ -40,22 +40,5 @@ impl BiasedHistogram {
             other => unreachable!("a histogram has no attribute {other}"),
         };
         duration.map(|duration| duration.0)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn old_durations_leave_the_percentiles_but_not_the_maximum() {
-        let mut histogram = BiasedHistogram::default();
-        for tenth in 0..7200 {
-            histogram.record(Micros(if tenth < 1200 { 9000 } else { 1000 }), Time(tenth * 100_000));
-            if tenth == 1500 {
-                assert_eq!(histogram.attribute("99thPercentile"), Some(9000));
-            }
-        }
-        assert_eq!(["99thPercentile", "Max"].map(|name| histogram.attribute(name)), [Some(1000), Some(9000)]);
     }
 }

@@ -53,7 +53,7 @@ request_metrics!(
 const REQUESTS: [&str; 3] = ["Produce", "FetchConsumer", "FetchFollower"];
 
 /// The metrics of the thread pools whose value is a fraction between 0 and 1.
-pub(crate) const IDLE_FRACTIONS: [&str; 3] = [
+pub const IDLE_FRACTIONS: [&str; 3] = [
     "RequestHandlerAvgIdlePercent.OneMinuteRate",
     "RequestHandlerAvgIdlePercent.MeanRate",
     "NetworkProcessorAvgIdlePercent",
@@ -103,7 +103,7 @@ impl IdleTime {
 
 /// The measurements from which the thread and request metrics of one broker process are computed.
 #[derive(Clone, Default, Debug)]
-pub(super) struct MachineSensors {
+pub struct MachineSensors {
     /// The latest sample of the broker's thread pools and request queue.
     pub usage: Option<Usage>,
     handler_idle: MovingAverage,
@@ -121,7 +121,7 @@ pub(super) struct MachineSensors {
 }
 
 impl MachineSensors {
-    fn sample(&mut self, usage: Usage, now: Time) {
+    pub fn sample(&mut self, usage: Usage, now: Time) {
         let start = (usage.since, ByActivity::default());
         let (ticked, before) = self.tick.unwrap_or(start);
         if now.since(ticked) >= TICK {
@@ -245,27 +245,5 @@ impl Metrics {
         let sampled = self.machines.iter().filter(|(_, totals)| totals.handlers.total > 0);
         let idle = |IdleTime { idle, total }| u128::from(idle) * 1_000_000_000 / u128::from(total);
         sampled.min_by_key(|(_, totals)| idle(totals.handlers)).map(|(node, totals)| (*node, totals))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn idle_percentages_follow_saturation_as_slowly_as_in_kafka() {
-        let (mut sensors, mut usage) = (MachineSensors::default(), Usage::default());
-        let mut seen = Vec::new();
-        for second in 1..=120 {
-            for pool in [&mut usage.handlers.time, &mut usage.network_threads.time] {
-                *(if second <= 60 { &mut pool.idle } else { &mut pool.blocked }) += 3_000_000;
-            }
-            sensors.sample(usage, Time(second * 1_000_000));
-            if [4, 60, 75, 120].contains(&second) {
-                seen.push(IDLE_FRACTIONS.map(|name| sensors.value(&usage, Micros::ZERO, name).to_string()));
-            }
-        }
-        let expected = [["NaN", "1", "1"], ["1", "1", "1"], ["0.779", "0.8", "0.667"], ["0.368", "0.5", "0"]];
-        assert_eq!(seen, expected);
     }
 }

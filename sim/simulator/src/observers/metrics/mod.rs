@@ -11,10 +11,10 @@
 //! `TotalTimeMs.Produce.Mean`.
 
 mod broker;
-mod histogram;
+pub mod histogram;
 pub mod history;
 pub mod load;
-mod meter;
+pub mod meter;
 pub mod quorum;
 pub mod sampled;
 

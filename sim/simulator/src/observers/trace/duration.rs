@@ -5,14 +5,14 @@ use kafka::time::Micros;
 
 /// Formats a duration in whole milliseconds, or from 10 s on in tenths of a second. It is rounded down, as the times of
 /// a story are.
-pub(crate) fn elapsed(span: Micros) -> String {
+pub fn elapsed(span: Micros) -> String {
     let unit = if span.millis() < 10_000 { 1000 } else { 100_000 };
     rounded(Micros(span.0 / unit * unit), 0, 10_000)
 }
 
 /// Formats a latency in milliseconds, with one decimal below 10 ms, or from 10 s on in seconds. From 1 s on, the
 /// milliseconds are rounded down, so that they agree with those of a long wait in a story.
-pub(crate) fn latency(span: Micros) -> String {
+pub fn latency(span: Micros) -> String {
     rounded(if span.millis() < 1000 { span } else { Micros(span.0 / 1000 * 1000) }, 10, 10_000)
 }
 
@@ -32,7 +32,7 @@ fn rounded(span: Micros, decimal_below: u64, seconds_from: u64) -> String {
 }
 
 /// Formats a duration with its two largest units, such as `1d 2h` or `5m 30s`.
-pub(crate) fn in_two_units(span: Micros) -> String {
+pub fn in_two_units(span: Micros) -> String {
     const UNITS: [(u64, &str); 6] =
         [(31_536_000_000, "y"), (86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s"), (1, "ms")];
     let millis = span.millis();
@@ -41,25 +41,5 @@ pub(crate) fn in_two_units(span: Micros) -> String {
     match UNITS.get(largest + 1).map(|(smaller, name)| (millis % unit / smaller, name)) {
         Some((rest @ 1.., smaller)) => format!("{}{name} {rest}{smaller}", millis / unit),
         _ => format!("{}{name}", millis / unit),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_duration_has_at_most_two_units() {
-        let shown = [0, 999, 90_000, 3_600_000, 86_430_000, 93_600_000]
-            .map(|ms| in_two_units(Micros::from_millis(ms)));
-        assert_eq!(shown, ["0ms", "999ms", "1m 30s", "1h", "1d", "1d 2h"]);
-    }
-
-    #[test]
-    fn elapsed_times_and_long_latencies_are_rounded_down() {
-        let spans = [0, 1_560, 1_234_600, 12_390_000].map(Micros);
-        assert_eq!(spans.map(elapsed), ["0 ms", "1 ms", "1234 ms", "12.3 s"]);
-        assert_eq!(spans.map(latency), ["0 ms", "1.6 ms", "1234 ms", "12.4 s"]);
-        assert_eq!(spans.map(brief), ["0 ms", "2 ms", "1.2 s", "12.4 s"]);
     }
 }

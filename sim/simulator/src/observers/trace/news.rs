@@ -71,7 +71,7 @@ impl News {
 
     /// Stores the change of a partition at offset `at` of the metadata log. A partition is recovering from an unclean
     /// election until its leader reports otherwise, so only the first such change with a leader is the election.
-    pub(super) fn on_partition_change(
+    pub fn on_partition_change(
         &mut self,
         partition: TopicPartition,
         leader: BrokerId,
@@ -88,7 +88,7 @@ impl News {
     }
 
     /// Returns whether the latest change of a partition, at offset `at` of the metadata log, is an unclean election.
-    pub(super) fn is_unclean_election(&self, partition: TopicPartition, at: Offset) -> bool {
+    pub fn is_unclean_election(&self, partition: TopicPartition, at: Offset) -> bool {
         self.unclean.get(&partition).is_some_and(|(_, elected_at)| *elected_at == at)
     }
 
@@ -140,21 +140,5 @@ impl News {
     /// a process is a new incarnation.
     pub fn incarnation_of(&self, member: &str) -> Option<u32> {
         self.incarnations.get(member).copied()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unclean_election_is_marked_once() {
-        let (mut news, partition) = (News::default(), TopicPartition::new("t", 0));
-        let changes = [(1, true), (1, true), (-1, true), (1, true), (2, true), (2, false), (2, true)];
-        let marks = (0..).map(Offset).zip(changes).map(|(at, (leader, is_recovering))| {
-            news.on_partition_change(partition, BrokerId(leader), is_recovering, at);
-            news.is_unclean_election(partition, at)
-        });
-        assert_eq!(Vec::from_iter(marks), [true, false, false, false, true, false, true]);
     }
 }

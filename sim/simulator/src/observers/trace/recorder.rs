@@ -12,7 +12,7 @@
 //!
 //! A cluster that serves real clients has a shorter story of limited size, which `live` records.
 
-mod live;
+pub mod live;
 mod selection;
 mod traffic;
 

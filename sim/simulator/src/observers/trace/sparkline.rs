@@ -5,7 +5,7 @@ const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 
 /// Returns one bar for each value, on a scale from 0 to `top`, and a space for each missing value. Only 0 has the
 /// lowest bar, so that a small value remains visible.
-pub(crate) fn sparkline(values: &[Option<u64>], top: u64) -> String {
+pub fn sparkline(values: &[Option<u64>], top: u64) -> String {
     let steps = BARS.len() as u128 - 1;
     let bar = |value: u64| {
         let top = u128::from(top.max(value).max(1));
@@ -13,16 +13,4 @@ pub(crate) fn sparkline(values: &[Option<u64>], top: u64) -> String {
         BARS[(level as usize).max(usize::from(value > 0))]
     };
     values.iter().map(|value| value.map_or(' ', bar)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bars_are_scaled_from_zero_to_the_top() {
-        assert_eq!(sparkline(&[0, 100, 200, 300, 400, 500, 600, 700].map(Some), 700), "▁▂▃▄▅▆▇█");
-        assert_eq!(sparkline(&[Some(1), None, Some(u64::MAX), Some(0)], 700), "▂ █▁");
-        assert_eq!(sparkline(&[Some(0)], 0), "▁");
-    }
 }

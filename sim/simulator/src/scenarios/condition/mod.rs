@@ -18,7 +18,7 @@ mod made_of;
 mod measured;
 mod partitions;
 mod records;
-mod replicas;
+pub mod replicas;
 mod segments;
 mod share;
 mod transactions;

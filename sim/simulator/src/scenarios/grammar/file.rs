@@ -14,7 +14,6 @@ use crate::scenarios::step::Step;
 use crate::scenarios::strict::{is_default, objects, words};
 use crate::scenarios::syntax::{aliases, format};
 use crate::scenarios::words::Table;
-use crate::search::causes::executor::Executor;
 use kafka::rules::original_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};

@@ -28,7 +28,7 @@ struct Run {
 }
 
 /// Where the steps of a run come from.
-pub(super) enum Steps {
+pub enum Steps {
     OfScenario,
     /// The run continues a snapshot with other timing, which no scenario can express.
     AfterSnapshot,

@@ -8,7 +8,6 @@ use crate::scenarios::file::Verdict;
 use crate::scenarios::problem::Problem;
 use crate::simulation::World;
 use crate::simulation::figures::{Experience, Figures};
-use kafka::collections::SharedSort;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};

@@ -414,7 +414,3 @@ impl Runner<'_> {
         (!may_miss).then(|| Miss { instead, ..Miss::new(path, "when", &why) })
     }
 }
-
-#[cfg(test)]
-#[path = "without_effect_tests.rs"]
-mod tests;

@@ -204,19 +204,3 @@ pub fn either(names: &[&str]) -> String {
         _ => names.concat(),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_similar_names_are_suggested() {
-        assert_eq!(near("kil", ["kill", "pause", "say"]), Some("kill"));
-        assert_eq!(
-            near("min.insync.replica", ["min.insync.replicas", "segment.bytes"]),
-            Some("min.insync.replicas")
-        );
-        assert_eq!(near("Fetch", ["fetch"]), Some("fetch"));
-        assert_eq!(near("broker-17", ["zookeeper", "producer-1"]), None);
-    }
-}

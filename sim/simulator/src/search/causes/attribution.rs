@@ -74,7 +74,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
 
 /// Finds the causes like [`causes`], and subtracts the events of the reruns from `events_left`. Returns `None` if no
 /// events are left before the analysis is complete.
-pub(crate) fn causes_within(
+pub fn causes_within(
     case: &Case,
     fails_by: &[&'static str],
     judge: Judge<'_>,
@@ -154,30 +154,4 @@ pub(super) fn can_follow(name: &str, first: &str, fix: &FixingChanges, violation
     let is_affected = Scope::of(first) == Scope::Quorum
         || partitions(name).iter().any(|partition| affected.contains(partition));
     depends_on_fix && is_affected
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::scenarios::run::RunResult;
-    use kafka::era::Era;
-
-    #[test]
-    fn an_analysis_that_reaches_its_limit_has_no_result() {
-        let era = Era::parse("4.4").unwrap();
-        let path =
-            concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/log/truncation-undone-by-power-loss.json");
-        let ready = trial::scenarios::text::parse::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
-        let case = Case::of(ready.scenario(), &era, 0);
-        let judge =
-            |result: &RunResult| result.violations.iter().map(|violation| violation.property).collect();
-        let analyse = |mut left| (causes_within(&case, &["log-matching"], &judge, &mut left), left);
-        let (complete, left) = analyse(u64::MAX);
-        assert_eq!(complete.as_ref().unwrap().causes(), [&Cause::Known("unflushed-truncation")]);
-        let cost = u64::MAX - left;
-        assert_eq!(analyse(cost + 1), (complete, 1));
-        for limit in [1, cost / 2, cost - 1] {
-            assert_eq!(analyse(limit), (None, 0), "limit {limit}");
-        }
-    }
 }

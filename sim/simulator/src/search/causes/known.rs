@@ -18,7 +18,7 @@
 
 #[cfg(feature = "cli")]
 mod details;
-mod list;
+pub mod list;
 
 pub use list::KNOWN;
 
@@ -46,7 +46,7 @@ pub struct Known {
     /// The component of Kafka that has the bug.
     pub(super) subject: Subject,
     /// The properties that the flaw usually violates. A failure of one of them is tested for this flaw first.
-    pub(super) violates: &'static [&'static str],
+    pub violates: &'static [&'static str],
     /// The evidence that a failing run must contain before this Kafka bug is reported as the cause.
     pub(super) evidence: Evidence,
     /// Returns a copy of a test case, changed to prevent this Kafka bug. Returns `None` if the bug does not apply.
@@ -139,21 +139,5 @@ impl Eq for Known {}
 impl fmt::Debug for Known {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_flaw_has_a_unique_name_and_a_source() {
-        for (index, known) in KNOWN.iter().enumerate() {
-            assert!(KNOWN[..index].iter().all(|other| other.name != known.name), "{}", known.name);
-            assert!(known.source.starts_with("KIP-") || known.source.starts_with("KAFKA-"), "{}", known.name);
-            let is_property = |name: &&str| PROPERTIES.iter().any(|it| it.name == *name);
-            assert!(known.violates.iter().all(is_property), "{}", known.name);
-            assert!(Known::named(known.name).is_some() && known.about.ends_with('.'));
-        }
     }
 }

@@ -21,7 +21,7 @@ pub mod change;
 pub mod confirm;
 pub mod deciding_event;
 mod deleted_producer_state;
-mod evidence;
+pub mod evidence;
 pub mod executor;
 pub mod explain;
 pub mod failing_run;

@@ -29,7 +29,7 @@ pub enum Scope {
 
 /// Assigns the correctness properties to the parts of Kafka that they check, such as replication or the metadata
 /// quorum. A property that is not listed may depend on any part ([`Scope::Everything`]).
-const PROPERTIES: &[(Scope, &[&str])] = &[
+pub const PROPERTIES: &[(Scope, &[&str])] = &[
     (
         Scope::Shares,
         &[
@@ -152,24 +152,6 @@ impl Scope {
             Scope::Groups => !matches!(subject, Producing),
             Scope::Shares => !matches!(subject, Clients | Producing | Members | Transactions),
             Scope::Transactions | Scope::Everything => true,
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_listed_name_is_a_property_with_one_scope() {
-        for (scope, names) in PROPERTIES {
-            for name in *names {
-                assert!(
-                    crate::observers::checkers::PROPERTIES.iter().any(|info| info.name == *name),
-                    "{name}"
-                );
-                assert_eq!(Scope::of(name), *scope, "{name}");
-            }
         }
     }
 }

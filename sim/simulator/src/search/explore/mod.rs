@@ -33,7 +33,7 @@ pub mod guided;
 pub mod heal;
 pub mod line;
 mod load;
-mod log;
+pub mod log;
 mod metadata;
 mod own_applications;
 pub mod part;

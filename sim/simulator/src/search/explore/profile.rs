@@ -165,7 +165,7 @@ pub enum Family {
 /// `quorum`, `transactions`, `log`, `load`.
 type Row = (FaultKind, &'static str, [u32; Profile::ALL.len()]);
 
-const TABLE: &[Row] = &[
+pub const TABLE: &[Row] = &[
     (FaultKind::Kill, "kill", [6, 4, 2, 4, 2, 5, 4, 4, 10, 6, 4]),
     (FaultKind::Pause, "pause", [6, 1, 1, 4, 2, 4, 3, 4, 7, 4, 4]),
     (FaultKind::Shutdown, "shutdown", [4, 2, 0, 3, 2, 2, 4, 3, 6, 6, 3]),
@@ -210,7 +210,7 @@ const TABLE: &[Row] = &[
 
 /// The kinds of KRaft controller fault, with how often each profile chooses them (relative weights). These faults are
 /// generated separately from the other faults.
-const OF_CONTROLLERS: &[Row] = &[
+pub const OF_CONTROLLERS: &[Row] = &[
     (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2, 4, 4, 4]),
     (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2, 3, 3, 3]),
     (FaultKind::ControllerIsCutOff, "controller-is-cut-off", [3, 0, 6, 4, 1, 1, 6, 1, 4, 4, 4]),
@@ -472,33 +472,5 @@ impl FaultKind {
     /// of which faults the trials covered.
     pub fn name(self) -> &'static str {
         FaultKind::named().find(|(kind, _)| *kind == self).expect("every kind of fault has a row").1
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_fault_kind_has_one_row_and_is_used_by_a_profile() {
-        for (index, kind) in FaultKind::all().enumerate() {
-            assert_eq!(kind as usize, index, "{kind:?}");
-        }
-        for row in TABLE {
-            let is_generated = |profile: Profile| profile.kinds().iter().any(|(kind, _)| *kind == row.0);
-            assert!(
-                [Profile::Everything, Profile::Groups, Profile::Clients, Profile::Transactions]
-                    .into_iter()
-                    .any(is_generated)
-            );
-        }
-        // Check that the profile `quorum` can inject every kind of KRaft controller fault.
-        assert_eq!(Profile::Quorum.controller_kinds().len(), OF_CONTROLLERS.len());
-        for (column, profile) in Profile::ALL.into_iter().enumerate() {
-            assert_eq!((Profile::read(profile.name()).ok(), profile as usize), (Some(profile), column));
-        }
-        let old = Profile::Transactions.check(&Era::parse("0.10.2").unwrap()).unwrap_err().to_string();
-        assert!(old.contains("has no transactions"), "{old}");
-        assert!(Profile::Transactions.check(&Era::parse("0.11.0.0").unwrap()).is_ok());
     }
 }

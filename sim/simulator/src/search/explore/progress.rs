@@ -69,13 +69,3 @@ pub fn number(count: u64) -> String {
     }
     text
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_search_without_trials_is_not_said_to_reach_new_states() {
-        assert!(Progress::default().text().contains("too few trials to tell"));
-    }
-}

@@ -279,25 +279,3 @@ pub fn heal(shape: &Shape) -> Vec<Step> {
     let resume = all().map(|name| Step::Resume(Role::Node(name.clone())));
     resume.chain(all().map(|name| Step::Abort(Many(vec![name.clone()])))).collect()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::search::explore::profile::Profile;
-    use crate::search::explore::trial::Question;
-
-    #[test]
-    fn some_plans_of_clients_and_of_everything_have_transactions() {
-        for (release, profile, expected) in [
-            ("3.9", Profile::Clients, 3),
-            ("3.9", Profile::Everything, 3),
-            ("3.9", Profile::Elections, 0),
-            ("0.10.2", Profile::Clients, 0),
-        ] {
-            let era = Era::parse(release).expect("a release");
-            let plans = (1..20).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
-            let with = plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Begin(_))));
-            assert_eq!(with.count(), expected, "{release} {profile}");
-        }
-    }
-}

@@ -132,21 +132,3 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
             .expect("no generated scenario already has a client with this name");
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::search::explore::profile::Profile;
-    use crate::search::explore::trial::Question;
-
-    #[test]
-    fn only_some_transaction_plans_have_a_transform() {
-        let era = Era::parse("2.4").expect("a release");
-        let with = |profile| {
-            let plans = (1..=40).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
-            plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Transform(_)))).count()
-        };
-        assert!((5..=15).contains(&with(Profile::Transactions)));
-        assert_eq!(with(Profile::Clients), 0);
-    }
-}

@@ -78,7 +78,7 @@ impl Experience {
     }
 
     /// Returns the names of the readers that have skipped records of each `send()` call with a named record.
-    pub(crate) fn readers_by_skipped_send(&self) -> BTreeMap<SendId, Vec<String>> {
+    pub fn readers_by_skipped_send(&self) -> BTreeMap<SendId, Vec<String>> {
         let mut readers = BTreeMap::<SendId, Vec<String>>::new();
         for reader in &self.readers {
             for send in &reader.skips.named {

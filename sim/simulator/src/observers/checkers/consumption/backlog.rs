@@ -44,11 +44,11 @@ pub struct ReaderFigures {
     pub processed: u64,
     pub unprocessed: u64,
     pub skipped: u64,
-    pub(crate) skips: Skips,
+    pub skips: Skips,
     pub processed_twice: u64,
     /// How many of the records were processed twice by an application that was not prepared for that by its own
     /// seek, a table of keys, or transactions.
-    pub(crate) processed_twice_unasked: u64,
+    pub processed_twice_unasked: u64,
     /// The highest distance, in offsets, from the next record to process to the high watermark of a partition.
     pub highest_lag: Option<(u64, TopicPartition)>,
     pub failed_commits: u64,
@@ -60,14 +60,14 @@ pub struct ReaderFigures {
 
 /// The records that a reader has skipped.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Skips {
+pub struct Skips {
     pub counts: BTreeMap<(SkipCause, Topic), u64>,
     /// The `send()` calls with named records, of which the reader has skipped any without a seek.
     pub named: BTreeSet<SendId>,
 }
 
 /// The state of the simulated world, beyond that of the checkers, that explains why a reader makes no progress.
-pub(crate) struct Observations<'a> {
+pub struct Observations<'a> {
     pub nodes: &'a Nodes,
     /// Returns whether the network between two nodes is cut.
     pub is_cut: &'a dyn Fn(NodeId, NodeId) -> bool,
@@ -122,7 +122,7 @@ pub(super) struct Backlog {
 
 impl Checks {
     /// Returns the figures of each reader at the end of a run.
-    pub(crate) fn reader_figures(&self, audit: &Audit, seen: &Observations<'_>) -> Vec<ReaderFigures> {
+    pub fn reader_figures(&self, audit: &Audit, seen: &Observations<'_>) -> Vec<ReaderFigures> {
         let mut readers = self.readers_at_end(seen.nodes);
         self.count_backlogs(&mut readers, audit, seen.nodes);
         readers.into_iter().map(|reader| self.figures_of(reader, seen)).collect()

@@ -10,14 +10,14 @@
 
 mod backlog;
 mod end_to_end;
-mod rebalances;
+pub mod rebalances;
 mod skips;
 mod stall;
 
-pub(crate) use backlog::{Observations, ReaderFigures};
-pub(crate) use rebalances::RebalanceFigures;
-pub(crate) use skips::SkipCause;
-pub(crate) use stall::Stall;
+pub use backlog::{Observations, ReaderFigures};
+pub use rebalances::RebalanceFigures;
+pub use skips::SkipCause;
+pub use stall::Stall;
 
 use super::consumed::{Delivered, Reader, Returned, exception_of_poll};
 use super::ledger::{Ledger, Outcome};

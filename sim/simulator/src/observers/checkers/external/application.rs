@@ -175,7 +175,7 @@ impl Application {
 
 impl Checks {
     /// Sets the part of a record that holds its id.
-    pub(crate) fn set_record_id(&mut self, record_id: RecordId) {
+    pub fn set_record_id(&mut self, record_id: RecordId) {
         self.external.application.record_id = Some(record_id);
     }
 
@@ -209,7 +209,7 @@ impl Checks {
     }
 
     /// Adds a report of the application to the earlier ones. An invalid report changes nothing.
-    pub(crate) fn report_application(&mut self, json: &str) -> Result<(), String> {
+    pub fn report_application(&mut self, json: &str) -> Result<(), String> {
         let application = &mut self.external.application;
         if application.record_id.is_none() {
             return Err(
@@ -240,11 +240,7 @@ impl Checks {
     }
 
     /// Returns the account of the user's application, or `None` if there is neither a report nor `--fail-on`.
-    pub(crate) fn application_account(
-        &self,
-        audit: &Audit,
-        on_disk: OnDisk<'_>,
-    ) -> Option<ApplicationAccount> {
+    pub fn application_account(&self, audit: &Audit, on_disk: OnDisk<'_>) -> Option<ApplicationAccount> {
         let (application, no_reports) = (&self.external.application, Reports::default());
         let reports =
             application.reports.as_deref().or((!application.fail_on.is_empty()).then_some(&no_reports))?;
@@ -381,7 +377,7 @@ impl ApplicationAccount {
 
     /// Reports a violation of `at-least-once` for each group and partition in which the group has committed past a
     /// record that it never processed.
-    pub(in crate::observers::checkers) fn check(&self, context: &mut Context<'_>) {
+    pub fn check(&self, context: &mut Context<'_>) {
         let mut skipped: BTreeMap<_, (Offset, u64)> = BTreeMap::new();
         for loss in &self.lost {
             if let (Some((partition, offset)), Some(group)) = (loss.place, &loss.group) {

@@ -33,7 +33,7 @@ impl Checks {
 
     /// Forgets the batches that retention, DeleteRecords or the deletion of their topic has removed.
     #[cold]
-    pub(in crate::observers::checkers) fn forget_deleted_batches(&mut self, now: Time) {
+    pub fn forget_deleted_batches(&mut self, now: Time) {
         let Checks { history, ledger, external, .. } = self;
         // Every running replica has deleted the records below these offsets.
         let starts: BTreeMap<TopicPartition, Offset> = history

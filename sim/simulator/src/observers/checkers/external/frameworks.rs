@@ -26,7 +26,7 @@ const CONFIG_KEYS: [&str; 8] = [
 ];
 
 /// Returns whether `topic` is an internal topic of the Streams application whose `application.id` is `group`.
-pub(super) fn is_of_streams(topic: &str, group: &str) -> bool {
+pub fn is_of_streams(topic: &str, group: &str) -> bool {
     let Some(name) = topic.strip_prefix(group).and_then(|rest| rest.strip_prefix('-')) else { return false };
     STREAMS_ENDINGS.iter().any(|ending| name.ends_with(ending))
         || (name.ends_with("-topic") && UNNAMED_JOINS.iter().any(|join| name.contains(join)))
@@ -41,7 +41,7 @@ pub(super) fn is_of_mirror_maker(topic: &str) -> bool {
 
 /// Returns whether these are the keys of a partition of Connect's status, config or offset topic. The user chooses the
 /// names of those topics, so only their keys identify them.
-pub(super) fn are_keys_of_connect(keys: &[Option<Bytes>]) -> bool {
+pub fn are_keys_of_connect(keys: &[Option<Bytes>]) -> bool {
     let begins = |key: &Option<Bytes>, beginnings: &[&str]| {
         key.as_ref()
             .is_some_and(|key| beginnings.iter().any(|beginning| key.starts_with(beginning.as_bytes())))
@@ -58,41 +58,4 @@ fn is_source_partition(key: &[u8]) -> bool {
     let Ok(json) = serde_json::from_slice::<Value>(key) else { return false };
     let pair = json.get("payload").unwrap_or(&json).as_array().map(Vec::as_slice);
     matches!(pair, Some([Value::String(_), Value::Object(_) | Value::Null]))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_streams_topic_has_the_application_id_a_name_and_an_ending() {
-        for topic in [
-            "app-KSTREAM-KEY-SELECT-0000000002-repartition",
-            "app-counts-changelog",
-            "app-fk-subscription-registration-topic",
-            "app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic",
-        ] {
-            assert!(is_of_streams(topic, "app") && !is_of_streams(topic, "ap"), "{topic}");
-        }
-        assert!(
-            !["app-changelog", "app-orders-topic", "db-x-changelog"]
-                .iter()
-                .any(|it| is_of_streams(it, "app"))
-        );
-    }
-
-    #[test]
-    fn a_topic_of_connect_has_only_its_keys() {
-        let is_of_connect = |keys: &[&'static str]| {
-            are_keys_of_connect(&keys.iter().map(|key| Some(Bytes::from(*key))).collect::<Vec<_>>())
-        };
-        assert!(is_of_connect(&["status-connector-a", "status-task-a-0"]));
-        assert!(is_of_connect(&["session-key", "task-a-0", "commit-a"]));
-        assert!(is_of_connect(&[r#"["a",{"filename":"in.txt"}]"#]));
-        assert!(
-            ![&[][..], &["task-1", "task-2"], &["connector-a", "m1"], &["[1, 2]"]]
-                .into_iter()
-                .any(is_of_connect)
-        );
-    }
 }

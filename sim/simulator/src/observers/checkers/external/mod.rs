@@ -10,15 +10,15 @@ mod application;
 mod fail_on;
 mod failed_transactions;
 mod forget;
-mod frameworks;
+pub mod frameworks;
 mod judged;
 mod log_records;
 mod processing;
 mod reads;
-mod record_id;
+pub mod record_id;
 mod reports;
-mod reused_sequences;
-mod skipped;
+pub mod reused_sequences;
+pub mod skipped;
 mod whereabouts;
 mod writes;
 
@@ -115,7 +115,7 @@ pub struct Counts {
 
 /// The client, connection and event at which the checkers observe a request or response of an external client.
 #[derive(Copy, Clone)]
-pub(crate) struct Exchange<'a> {
+pub struct Exchange<'a> {
     /// The node of the external client.
     pub node: NodeId,
     pub connection: ConnectionId,
@@ -153,12 +153,7 @@ enum Asks {
 
 impl Checks {
     /// Observes a request when it leaves an external client for `broker`.
-    pub(crate) fn on_external_request(
-        &mut self,
-        exchange: Exchange<'_>,
-        broker: BrokerId,
-        request: &Request,
-    ) {
+    pub fn on_external_request(&mut self, exchange: Exchange<'_>, broker: BrokerId, request: &Request) {
         if !self.on {
             return;
         }
@@ -242,7 +237,7 @@ impl Checks {
     }
 
     /// Observes a response when it reaches an external client.
-    pub(crate) fn on_external_response(
+    pub fn on_external_response(
         &mut self,
         exchange: Exchange<'_>,
         response: &Response,
@@ -300,7 +295,7 @@ impl Checks {
     }
 
     /// Forgets the unanswered requests of a connection that has ended.
-    pub(crate) fn on_external_close(&mut self, connection: ConnectionId) {
+    pub fn on_external_close(&mut self, connection: ConnectionId) {
         let own = self.external.calls.range((connection, CallId(0))..=(connection, CallId(u64::MAX)));
         for call in own.map(|(call, _)| *call).collect::<Vec<_>>() {
             self.external.calls.remove(&call);

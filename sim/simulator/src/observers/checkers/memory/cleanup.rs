@@ -46,7 +46,7 @@ impl RemovalCause {
 
 /// When, on which broker and why retention or compaction first removed a record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) struct Removal {
+pub struct Removal {
     pub at: Time,
     pub node: NodeId,
     pub cause: RemovalCause,
@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) struct Removal {
 /// A batch that retention has deleted. The checkers store one of these for every deleted batch, so the type is kept
 /// small.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::observers::checkers) struct Expired {
+pub struct Expired {
     pub base_offset: Offset,
     pub crc: u32,
     /// The number of offsets in the batch.
@@ -69,7 +69,7 @@ pub(in crate::observers::checkers) struct Expired {
 
 /// The log of a compacted partition as one replica stores it.
 #[derive(Clone, Debug)]
-pub(in crate::observers::checkers) struct Stored {
+pub struct Stored {
     /// The batches in the replica's segments.
     pub batches: Log,
     /// How many times the log cleaner has replaced old segments of this log with a cleaned segment.
@@ -85,7 +85,7 @@ pub(in crate::observers::checkers) struct Stored {
 /// before Kafka 3.1.0, where the cleaner does not stop at the high watermark (KAFKA-13194). The simulator calls this
 /// rule `cleanable-end`.
 #[derive(Clone, Debug)]
-pub(in crate::observers::checkers) struct AtRisk {
+pub struct AtRisk {
     pub node: NodeId,
     pub key: Bytes,
     /// The offset and the batch of the record that compaction removed.
@@ -96,7 +96,7 @@ pub(in crate::observers::checkers) struct AtRisk {
 
 /// What retention and compaction have done to one partition.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct CleanupHistory {
+pub struct CleanupHistory {
     /// The highest log start offset that retention has set on any replica.
     pub retained_from: Offset,
     /// The time, broker and cause of each deletion by retention, oldest first. A deletion is listed only if it includes

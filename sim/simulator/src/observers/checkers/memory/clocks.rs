@@ -17,7 +17,7 @@ type Jump = (Time, i64);
 
 /// The history of the jumps and speed changes of all nodes' wall clocks.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct Clocks {
+pub struct Clocks {
     /// The reading of every wall clock at virtual time zero.
     epoch_millis: i64,
     /// The nodes whose wall clock was changed in the current event, until `read_changed` processes them.
@@ -32,7 +32,7 @@ pub(in crate::observers::checkers) struct Clocks {
 
 /// A wall clock that has never jumped back or drifted.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::observers::checkers) struct Clock<'a> {
+pub struct Clock<'a> {
     /// The time that the wall clock currently shows.
     pub wall: Timestamp,
     pub jumps: &'a [Jump],
@@ -99,25 +99,5 @@ impl Clocks {
     pub fn get(&self, node: NodeId, wall: Timestamp) -> Option<Clock<'_>> {
         let jumps = self.jumps.get(&node).map_or(Some(&[][..]), Option::as_deref)?;
         Some(Clock { wall, jumps })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_clock_is_usable_until_it_jumps_back_or_changes_its_speed() {
-        for last_reading in [1_503, 1_400] {
-            let (node, mut clocks) = (NodeId(1), Clocks::new(1_000));
-            clocks.on_change(node);
-            clocks.read_changed(Time(2_000), |_| Timestamp(1_502));
-            let clock = clocks.get(node, Timestamp(1_503)).expect("the clock has only jumped forward");
-            assert_eq!(clock.millis_between(Time(1_000), Time(3_000)), 503);
-            assert_eq!(clock.millis_between(Time(2_001), Time(3_000)), 1);
-            clocks.on_change(node);
-            clocks.read_changed(Time(3_000), |_| Timestamp(last_reading));
-            assert!(clocks.get(node, Timestamp(last_reading)).is_none());
-        }
     }
 }

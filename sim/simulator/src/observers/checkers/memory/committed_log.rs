@@ -259,7 +259,7 @@ pub struct Link {
 }
 
 impl CommittedLog {
-    pub(in crate::observers::checkers) fn new(partition: TopicPartition) -> CommittedLog {
+    pub fn new(partition: TopicPartition) -> CommittedLog {
         CommittedLog {
             partition,
             committed: SharedList::default(),
@@ -468,7 +468,7 @@ impl CommittedLog {
     }
 
     /// Stores a leader's value of `min.insync.replicas`, and updates the lowest value seen so far.
-    pub(in crate::observers::checkers) fn set_minimum(&mut self, minimum: usize) {
+    pub fn set_minimum(&mut self, minimum: usize) {
         self.min_insync_replicas = minimum;
         self.lowest_minimum = self.lowest_minimum.min(minimum);
     }
@@ -541,12 +541,7 @@ impl CommittedLog {
     /// if an unclean election has replaced that leader.
     ///
     /// Returns the length that the list had before the call.
-    pub(in crate::observers::checkers) fn commit(
-        &mut self,
-        index: usize,
-        passed_before: Offset,
-        at: Time,
-    ) -> usize {
+    pub fn commit(&mut self, index: usize, passed_before: Offset, at: Time) -> usize {
         let before = self.committed.len();
         let seen = &self.replicas[index];
         let end = self.committed_end();
@@ -593,11 +588,7 @@ impl CommittedLog {
     ///
     /// `replicas` is the controller's list of assigned replicas. The znode `/admin/reassign_partitions` is ignored.
     /// After a cancelled reassignment, it still names the brokers whose new replicas are being deleted.
-    pub(in crate::observers::checkers) fn record_unassigned(
-        &mut self,
-        replicas: &[BrokerId],
-        brokers: impl Iterator<Item = BrokerId>,
-    ) {
+    pub fn record_unassigned(&mut self, replicas: &[BrokerId], brokers: impl Iterator<Item = BrokerId>) {
         let Some(state) = self.state.as_ref().filter(|_| !replicas.is_empty()) else { return };
         let is_in = |broker: &BrokerId| replicas.contains(broker) && !state.leaving.contains(broker);
         for broker in brokers.filter(|broker| !is_in(broker)) {
@@ -609,7 +600,7 @@ impl CommittedLog {
     }
 
     /// Stops tracking the replica that `node` has deleted, and adds all its batches to the list of removed batches.
-    pub(in crate::observers::checkers) fn forget(&mut self, node: NodeId, at: Time) {
+    pub fn forget(&mut self, node: NodeId, at: Time) {
         if self.deletion == Deletion::Ordered {
             self.deletion = Deletion::Begun;
         }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// The contents of a batch in a compacted log, as far as the compaction checks need them.
 #[derive(Clone, Debug)]
-pub(in crate::observers::checkers) struct Content {
+pub struct Content {
     /// The producer id of the batch, or -1.
     pub producer: i64,
     /// Whether the batch is a commit marker or an abort marker. `None` for other batches, and for a marker whose
@@ -30,14 +30,14 @@ pub(in crate::observers::checkers) struct Content {
 
 /// The type of a transaction marker: commit or abort.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) enum Marker {
+pub enum Marker {
     Commit,
     Abort,
 }
 
 /// One record of a batch in a compacted log. Only a checksum of its value is stored.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) struct Entry {
+pub struct Entry {
     pub offset: Offset,
     pub key: Option<Bytes>,
     pub is_tombstone: bool,
@@ -103,7 +103,7 @@ impl Marker {
 
 /// A batch in a log.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::observers::checkers) struct Held<'a> {
+pub struct Held<'a> {
     /// The batch as its leader appended it.
     pub original: BatchInfo,
     /// The contents of the batch as it is now stored in the log. Compaction may have removed some of its records.

@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 /// The observed state of one consumer group.
 #[derive(Clone, Debug)]
-pub(in crate::observers::checkers) struct GroupSeen {
+pub struct GroupSeen {
     /// The time at which the group was first observed.
     pub first: Time,
     /// The group's generation, or the epoch of a consumer group.
@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) struct GroupSeen {
 
 /// The member that a partition is assigned to.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) enum Owner {
+pub enum Owner {
     /// A static member, by `group.instance.id`. A new process with this id inherits the assignment, whatever its
     /// `client.id` is.
     Static(Arc<str>),
@@ -68,7 +68,7 @@ pub(in crate::observers::checkers) enum Owner {
 
 impl Owner {
     /// Returns the identity of the group member with this `group.instance.id` and `client.id`.
-    pub(in crate::observers::checkers) fn of(instance: Option<&Arc<str>>, client: &str) -> Owner {
+    pub fn of(instance: Option<&Arc<str>>, client: &str) -> Owner {
         instance.map_or_else(|| Owner::Dynamic(client.into()), |instance| Owner::Static(instance.clone()))
     }
 }
@@ -80,7 +80,7 @@ type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 
 /// A committed offset, and the offset of its commit record in `__consumer_offsets`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) struct StoredOffset {
+pub struct StoredOffset {
     pub offset: Offset,
     pub appended_at: Offset,
     /// The leader epoch of the commit record, if the coordinator's log contained that record.
@@ -102,7 +102,7 @@ fn epoch_at(log: &PartitionLog, offset: Offset) -> Option<LeaderEpoch> {
 
 impl GroupSeen {
     /// Creates the state of a group that is first observed at time `at`.
-    pub(in crate::observers::checkers) fn new(at: Time) -> GroupSeen {
+    pub fn new(at: Time) -> GroupSeen {
         GroupSeen {
             first: at,
             generation: -1,
@@ -202,7 +202,7 @@ pub(super) type Coordinator = (LeaderEpoch, NodeId, u32);
 
 /// The observed state of all consumer groups.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct GroupsSeen {
+pub struct GroupsSeen {
     groups: Arc<BTreeMap<Arc<str>, GroupSeen>>,
     coordinators: Arc<BTreeMap<i32, Coordinator>>,
     /// For each partition of `__consumer_offsets`: the last observed coordinator, and the version of its groups.
@@ -238,11 +238,7 @@ fn coordinator(
 
 impl GroupsSeen {
     /// For tests: returns the state in which each group has committed its offset for one partition.
-    #[cfg(test)]
-    pub(in crate::observers::checkers) fn with_offsets(
-        partition: TopicPartition,
-        offsets: &[(&str, i64)],
-    ) -> GroupsSeen {
+    pub fn with_offsets(partition: TopicPartition, offsets: &[(&str, i64)]) -> GroupsSeen {
         let seen = |&(group, offset): &(&str, i64)| {
             let committed = [(partition, (Offset(offset), Time::ZERO))].into();
             (group.into(), GroupSeen { committed, ..GroupSeen::new(Time::ZERO) })

@@ -83,7 +83,7 @@ pub struct History {
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::observers::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
-    pub(in crate::observers::checkers) cleanups: CleanupHistories,
+    pub cleanups: CleanupHistories,
     /// The deleted offsets that later leaders have used again.
     pub(crate) reused: ReusedOffsets,
 }
@@ -127,7 +127,7 @@ impl History {
     }
 
     /// Returns the observed state of a partition for modification, and creates it if necessary.
-    pub(crate) fn committed_log_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
+    pub fn committed_log_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
         Arc::make_mut(
             self.committed_logs.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))),
         )
@@ -143,7 +143,7 @@ impl History {
     }
 
     /// Marks a topic, and its existing partitions, as ones that an operator has asked to delete.
-    pub(in crate::observers::checkers) fn order_deletion(&mut self, topic: Topic) {
+    pub fn order_deletion(&mut self, topic: Topic) {
         let of_topic = self.committed_logs.iter_mut().filter(|(partition, _)| partition.topic == topic);
         for (_, committed_log) in of_topic {
             let committed_log = Arc::make_mut(committed_log);
@@ -165,7 +165,7 @@ impl History {
     /// Finds the partitions that are gone from ZooKeeper or the KRaft metadata because an operator deleted their topic.
     /// Resets the checkers' state of those partitions, and returns them. A later partition with the same name is
     /// treated as part of a new topic.
-    pub(in crate::observers::checkers) fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
+    pub fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
         if self.to_delete.is_empty() {
             return Vec::new();
         }
@@ -226,10 +226,7 @@ impl History {
         self.unclean_requests.retain(|_, requests| *requests > 0);
     }
 
-    pub(in crate::observers::checkers) fn is_unclean_election_requested(
-        &self,
-        partition: TopicPartition,
-    ) -> bool {
+    pub fn is_unclean_election_requested(&self, partition: TopicPartition) -> bool {
         [None, Some(partition)].iter().any(|of| self.unclean_requests.contains_key(of))
     }
 

@@ -246,7 +246,7 @@ fn forget_deleted(committed_log: &mut CommittedLog, cleanup: &mut CleanupHistory
 /// Whether compaction on the replica itself may have changed the replica's log since the checkers last observed that
 /// log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(in crate::observers::checkers) enum Cleaning {
+pub enum Cleaning {
     /// The log cleaner has not changed the replica's log.
     None,
     /// The log cleaner may have run. Any change to the replica's log below this offset is attributed to compaction.
@@ -337,7 +337,7 @@ fn can_become(original: &BatchInfo, stored: &BatchInfo) -> bool {
 /// be without compaction. `start` and `end` are the log start and end offsets.
 ///
 /// Returns the number of unchanged batches, and the batches that the replica has truncated or lost.
-pub(in crate::observers::checkers) fn rebuild(
+pub fn rebuild(
     cleanup: &mut CleanupHistory,
     committed_log: &mut CommittedLog,
     index: usize,

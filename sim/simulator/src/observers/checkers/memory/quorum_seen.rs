@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// The observed state of the metadata quorum.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct QuorumSeen {
+pub struct QuorumSeen {
     /// The first controller that led the metadata quorum in each epoch.
     pub leaders: Arc<BTreeMap<LeaderEpoch, NodeId>>,
     /// The batches of the metadata log that quorum leaders have committed.
@@ -39,7 +39,7 @@ type LeaderState = (u32, LeaderEpoch, Option<Offset>);
 
 /// A quorum leader that has just been elected, or whose high watermark has changed.
 #[derive(Copy, Clone, Debug)]
-pub(in crate::observers::checkers) struct Leading<'a> {
+pub struct Leading<'a> {
     /// The node of the controller that leads the KRaft metadata quorum.
     pub node: NodeId,
     /// The epoch in which this controller leads the KRaft metadata quorum.

@@ -217,8 +217,7 @@ impl Transactions {
 
     /// For tests: creates a transaction tracker that knows the given producers and their `transactional.id`s, and has
     /// no transactions yet.
-    #[cfg(test)]
-    pub(in crate::observers::checkers) fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
+    pub fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
         let application = |id: &str| Application {
             transactional_id: id.into(),
             current: None,
@@ -307,12 +306,7 @@ impl Transactions {
     }
 
     /// Updates a transaction's state when a producer call, such as `commitTransaction()`, returns or throws.
-    pub(in crate::observers::checkers) fn on_result(
-        &mut self,
-        producer: NodeId,
-        call: TransactionCall,
-        result: Result<(), ClientError>,
-    ) {
+    pub fn on_result(&mut self, producer: NodeId, call: TransactionCall, result: Result<(), ClientError>) {
         self.now += 1;
         let now = self.now;
         let Some(application) = Arc::make_mut(&mut self.applications).get_mut(&producer) else { return };

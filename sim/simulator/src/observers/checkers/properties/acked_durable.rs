@@ -34,11 +34,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          leader election; records sent with acks=0 or acks=1",
 };
 
-pub(in crate::observers::checkers) fn on_delivery(
-    delivery: &Delivery,
-    history: &History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, broker } = delivery else { return };
     let Some(offset) = base_offset else {
         return check_ack_without_offset(*send, *partition, *broker, history, context);
@@ -99,11 +95,7 @@ fn check_ack_without_offset(
 }
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !change.cut {
         return;
     }
@@ -152,7 +144,7 @@ pub(in crate::observers::checkers) fn on_change(
     }
 }
 
-pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
+pub fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, _) in audit.losses() {
         let RecordFate::Lost { declared: None, how: cause } = &record.fate else { continue };
         let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {

@@ -35,11 +35,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The number of preceding batches that are searched for a duplicate when a leader appends a batch.
 const LOOKBACK: usize = 8;
 
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Context<'_>) {
     let seen = &committed_log.replicas[change.index];
     if change.cut || seen.role != Role::Leader {
         return;

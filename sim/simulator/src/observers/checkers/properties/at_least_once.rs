@@ -57,7 +57,7 @@ pub(in crate::observers::checkers) struct AtLeastOnce {
 
 impl AtLeastOnce {
     /// Remembers an application's `seek` call, so that the records that it skips are not reported as a violation.
-    pub(in crate::observers::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+    pub fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         if let Handed::Position(partition) = handed {
             Arc::make_mut(&mut self.pending_seeks).insert((node, *partition));
         }
@@ -65,7 +65,7 @@ impl AtLeastOnce {
 
     /// Forgets which records of a deleted partition the consumer groups have processed. A group is not required to
     /// process the records of a deleted topic.
-    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
         for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
             in_progress.retain(|((_, of), _)| *of != partition);
@@ -75,13 +75,7 @@ impl AtLeastOnce {
 
     /// Updates which records a consumer group is processing and has processed. Called when a consumer's `poll` returns
     /// records, when its application finishes processing records, and when its position is reset.
-    pub(in crate::observers::checkers) fn on_delivery(
-        &mut self,
-        node: NodeId,
-        delivery: &Delivery,
-        history: &History,
-        nodes: &Nodes,
-    ) {
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, history: &History, nodes: &Nodes) {
         let (partition, records) = match delivery {
             Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
             Delivery::Worked(RecordRange { partition, from, to }) => (*partition, from.0..to.0),
@@ -226,7 +220,7 @@ impl AtLeastOnce {
         }
     }
 
-    fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
+    pub fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
         let (group, partition) = key;
         let committed = groups.get(group).and_then(|seen| seen.committed.get(partition));
         let (Some((committed, _)), Some(committed_log)) = (committed.copied(), history.get(*partition))
@@ -280,7 +274,7 @@ impl AtLeastOnce {
 }
 
 /// Returns the parts of the offset range `all` that are not in `others`.
-fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
+pub fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
     let before = all.start..all.end.min(others.start);
     let behind = all.start.max(others.end)..all.end;
     match others.is_empty() {
@@ -292,13 +286,13 @@ fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
 /// The offsets of a partition that a consumer group has processed. Offsets below the first one that the group polled
 /// are ignored.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct Done {
+pub struct Done {
     /// The consumer group has processed all records of the partition from its first polled offset up to, but not
     /// including, this offset.
-    up_to: Option<i64>,
+    pub up_to: Option<i64>,
     /// The offset ranges that the consumer group has processed out of order, above the first unprocessed offset
     /// (`up_to`). Maps the start offset of each range to its end offset.
-    beyond: BTreeMap<i64, i64>,
+    pub beyond: BTreeMap<i64, i64>,
 }
 
 impl Done {
@@ -323,36 +317,5 @@ impl Done {
             open = open.into_iter().flat_map(|gap| without(gap, &(*from..*to))).collect();
         }
         open
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn gaps_are_the_unprocessed_ranges() {
-        let mut done = Done::default();
-        assert!(done.gaps(0, 9).is_empty(), "the group has polled nothing yet");
-        done.up_to = Some(2);
-        done.add(5..7);
-        assert_eq!(done.gaps(0, 9), [2..5, 7..9]);
-        assert_eq!(done.gaps(4, 9), [4..5, 7..9], "the first records were deleted");
-        assert_eq!(done.gaps(0, 2), []);
-        done.add(2..5);
-        assert_eq!(done.up_to, Some(7));
-        assert!(done.beyond.is_empty());
-        assert_eq!(done.gaps(0, 7), []);
-    }
-
-    #[test]
-    fn without_subtracts_an_offset_range() {
-        let left = |others: Range<i64>| -> Vec<(i64, i64)> {
-            without(2..9, &others).into_iter().map(|part| (part.start, part.end)).collect()
-        };
-        assert_eq!(left(4..6), [(2, 4), (6, 9)]);
-        assert_eq!(left(0..3), [(3, 9)]);
-        assert_eq!(left(2..9), []);
-        assert_eq!(left(5..5), [(2, 9)]);
     }
 }

@@ -41,7 +41,7 @@ pub(in crate::observers::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, I
 
 /// Counts the iterations of one consumer's `poll` loop in the current one-second window. The window began at `since`.
 #[derive(Copy, Clone, Default, Debug)]
-struct Iterations {
+pub struct Iterations {
     since: Time,
     count: u64,
 }
@@ -49,7 +49,7 @@ struct Iterations {
 impl Iterations {
     /// Counts `turns` more iterations of the loop inside a consumer's `poll`, at time `now`. Returns whether the
     /// consumer has exceeded the allowed number of iterations per second, which indicates a busy loop.
-    fn add(&mut self, turns: u64, now: Time) -> bool {
+    pub fn add(&mut self, turns: u64, now: Time) -> bool {
         if now >= self.since + SECOND {
             *self = Iterations { since: now, count: 0 };
         }
@@ -92,18 +92,5 @@ impl BoundedPollRate {
                 ),
             ]
         });
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_limit_is_ten_thousand_iterations_a_second() {
-        let mut turns = Iterations::default();
-        assert!(!turns.add(10_000, Time(10_000_000)));
-        assert!(!turns.add(10_000, Time(11_000_000)), "a new one-second window has started");
-        assert!(turns.add(1, Time(11_999_999)));
     }
 }

@@ -37,11 +37,7 @@ pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog,
 }
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if change.committed_from < committed_log.committed.len() {
         on_state(committed_log, context);
     } else if change.cut

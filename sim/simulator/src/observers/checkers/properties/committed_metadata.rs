@@ -24,11 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          controllers have lost records from their disks",
 };
 
-pub(in crate::observers::checkers) fn on_leading(
-    leading: &Leading<'_>,
-    seen: &QuorumSeen,
-    context: &mut Context<'_>,
-) {
+pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     if !leading.begins || !leading.is_newest {
         return;
     }

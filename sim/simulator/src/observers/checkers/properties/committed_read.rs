@@ -77,7 +77,7 @@ pub(in crate::observers::checkers) fn on_read<'a>(
     }
 }
 
-pub(in crate::observers::checkers) fn finish(written: &Written, context: &mut Context<'_>) {
+pub fn finish(written: &Written, context: &mut Context<'_>) {
     let ledger = context.ledger;
     for (partition, batches) in written {
         for (batch, decided) in batches {
@@ -103,7 +103,7 @@ pub(in crate::observers::checkers) fn is_unwanted(send: &Send, ledger: &Ledger) 
 
 /// Looks in this batch for records that `read_committed` consumers must not see. Returns the `send()` call that
 /// produced such a record, if there is one.
-pub(in crate::observers::checkers) fn unwanted<'a>(
+pub fn unwanted<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
     ledger: &'a Ledger,

@@ -57,7 +57,7 @@ pub(in crate::observers::checkers) fn exception(committed_log: &CommittedLog) ->
 }
 
 /// Compares the current leader with each of its in-sync followers. Returns whether any follower was compared.
-pub(in crate::observers::checkers) fn check(
+pub fn check(
     committed_log: &CommittedLog,
     cleanup: &CleanupHistory,
     open_transaction: OpenTransaction<'_>,
@@ -103,7 +103,12 @@ struct Replica<'a> {
 }
 
 impl<'a> Replica<'a> {
-    fn of(seen: &'a Seen, cleanup: &'a CleanupHistory, start: Offset, end: Offset) -> Option<Replica<'a>> {
+    pub fn of(
+        seen: &'a Seen,
+        cleanup: &'a CleanupHistory,
+        start: Offset,
+        end: Offset,
+    ) -> Option<Replica<'a>> {
         Some(Replica {
             seen,
             log: cleanup.contents_of(&cleanup.stored.get(&seen.node)?.batches, start, end)?,
@@ -263,7 +268,7 @@ impl Pair<'_> {
         }
     }
 
-    fn report(
+    pub fn report(
         &self,
         offset: Offset,
         kind_of_difference: &str,

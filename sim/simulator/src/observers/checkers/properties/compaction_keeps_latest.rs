@@ -44,7 +44,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 const MOST_SEARCHED: usize = 16;
 
 /// One compaction on one replica: the log cleaner has replaced some segments with cleaned ones.
-pub(in crate::observers::checkers) struct Cleaning<'a> {
+pub struct Cleaning<'a> {
     pub node: NodeId,
     /// The batches that the replica stored before the compaction.
     pub before: &'a Log,
@@ -58,7 +58,7 @@ pub(in crate::observers::checkers) struct Cleaning<'a> {
 
 /// The records that one compaction has removed from a replica's log.
 #[derive(Default)]
-pub(in crate::observers::checkers) struct Outcome {
+pub struct Outcome {
     removed: Vec<((Offset, u32), Removal)>,
     expired_tombstones: Vec<(Bytes, Offset)>,
     at_risk: Vec<AtRisk>,
@@ -80,7 +80,7 @@ impl Outcome {
 }
 
 /// Checks that one compaction of a replica's log was correct, and returns the records that it removed.
-pub(in crate::observers::checkers) fn on_cleaning(
+pub fn on_cleaning(
     cleaning: &Cleaning<'_>,
     committed_log: &CommittedLog,
     cleanup: &CleanupHistory,
@@ -175,7 +175,7 @@ impl<'a> Check<'a> {
         }
     }
 
-    fn report(&self, offset: Offset, what: &str, context: &mut Context<'_>) {
+    pub fn report(&self, offset: Offset, what: &str, context: &mut Context<'_>) {
         let (partition, broker) = (self.committed_log.partition, context.nodes.name(self.cleaning.node));
         let line = format!("{partition}, offset {offset}: the cleaner of {broker} {what}.");
         context.find(&INFO, self.committed_log, offset, || vec![line]);

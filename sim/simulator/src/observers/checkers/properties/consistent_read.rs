@@ -22,11 +22,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// Reports a violation if a consumer receives records that were lost from the partition while the fetch response was in
 /// flight.
 #[inline]
-pub(in crate::observers::checkers) fn on_delivery(
-    delivery: &Delivery,
-    history: &History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
     let Some(committed_log) = history.get(*partition) else { return };
     if committed_log.lost.is_empty() {
@@ -47,11 +43,7 @@ pub(in crate::observers::checkers) fn on_delivery(
 /// Reports a violation for each record in `missing` that a consumer has already read. `missing` lists the committed
 /// records that the current leader lacks.
 #[inline]
-pub(in crate::observers::checkers) fn on_leader_without(
-    missing: &[Committed],
-    committed_log: &CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_leader_without(missing: &[Committed], committed_log: &CommittedLog, context: &mut Context<'_>) {
     for lost in missing.iter().filter(|lost| committed_log.was_read(&lost.batch)) {
         report(lost, committed_log, context);
     }

@@ -101,29 +101,7 @@ pub(in crate::observers::checkers) fn other_targets(
 
 /// Returns whether a coordinator has missed an offset commit that is in its log. A commit is missed if neither it nor a
 /// later commit was loaded.
-fn is_forgotten(known: Option<Offset>, stored_at: Offset, start: Offset, end: Offset) -> bool {
+pub fn is_forgotten(known: Option<Offset>, stored_at: Offset, start: Offset, end: Offset) -> bool {
     let is_in_log = start <= stored_at && stored_at < end;
     is_in_log && known.is_none_or(|known| known < stored_at)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_commit_in_the_log_must_be_loaded() {
-        for (known, stored_at, forgotten) in [
-            (None, 7, true),
-            (Some(3), 7, true),
-            (Some(7), 7, false),
-            (Some(8), 7, false),
-            // In these two test cases the offset commit was lost or deleted, so it is not in the log of
-            // `__consumer_offsets`. A new group coordinator is not required to load such a commit.
-            (None, 10, false),
-            (None, 1, false),
-        ] {
-            let is = is_forgotten(known.map(Offset), Offset(stored_at), Offset(2), Offset(10));
-            assert_eq!(is, forgotten, "{known:?} {stored_at}");
-        }
-    }
 }

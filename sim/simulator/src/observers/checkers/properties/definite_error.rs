@@ -43,12 +43,12 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The `send()` calls that failed with an error that guarantees that nothing was written. They are indexed by partition
 /// and by record value (`RecordName`).
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct DefiniteError {
+pub struct DefiniteError {
     refused: Arc<BTreeMap<TopicPartition, BTreeMap<RecordName, SendId>>>,
 }
 
 impl DefiniteError {
-    pub(in crate::observers::checkers) fn on_delivery(
+    pub fn on_delivery(
         &mut self,
         node: NodeId,
         delivery: &Delivery,
@@ -98,7 +98,7 @@ pub(in crate::observers::checkers) fn is_refused(
 
 /// Checks at the end of the run that no leader has committed a record whose `send()` definitely failed. A definite
 /// failure guarantees that nothing was written.
-pub(in crate::observers::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
+pub fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.all().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
         let Some(committed_log) = history.get(record.partition) else { continue };

@@ -54,9 +54,6 @@ pub(in crate::observers::checkers) fn on_state(
 
 /// Returns the first broker in `entered` that is down or shutting down. `entered` lists the brokers that have just
 /// joined the ISR.
-pub(in crate::observers::checkers) fn ineligible(
-    entered: &[BrokerId],
-    is_live: impl Fn(BrokerId) -> bool,
-) -> Option<BrokerId> {
+pub fn ineligible(entered: &[BrokerId], is_live: impl Fn(BrokerId) -> bool) -> Option<BrokerId> {
     entered.iter().copied().find(|member| !is_live(*member))
 }

@@ -37,27 +37,23 @@ fn committed_end(committed_log: &CommittedLog) -> Offset {
 
 /// The last end offset that each client received for each partition, and the broker that returned it.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct EndOffsetMonotone {
+pub struct EndOffsetMonotone {
     returned: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
 }
 
 impl EndOffsetMonotone {
     /// Returns the last end offset that a client received for a partition.
-    pub(in crate::observers::checkers) fn last(
-        &self,
-        node: NodeId,
-        partition: TopicPartition,
-    ) -> Option<Offset> {
+    pub fn last(&self, node: NodeId, partition: TopicPartition) -> Option<Offset> {
         self.returned.get(&(node, partition)).map(|(offset, _)| *offset)
     }
 
     /// Forgets a deleted partition, because the offsets of a new topic with the same name start at 0.
-    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.returned).retain(|(_, of), _| *of != partition);
     }
 
     #[inline]
-    pub(in crate::observers::checkers) fn on_delivery(
+    pub fn on_delivery(
         &mut self,
         node: NodeId,
         delivery: &Delivery,

@@ -31,11 +31,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }

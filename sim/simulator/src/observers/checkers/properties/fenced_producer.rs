@@ -24,11 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_delivery(
-    delivery: &Delivery,
-    history: &History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, .. } = delivery else { return };
     let Some(successor) = context.ledger.transactions.successor_at(*send) else { return };
     let (Some(committed_log), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else {

@@ -60,24 +60,6 @@ pub(in crate::observers::checkers) fn finish(
     }
 }
 
-fn has_converged(state: GroupState, since: Time, now: Time) -> bool {
+pub fn has_converged(state: GroupState, since: Time, now: Time) -> bool {
     state == GroupState::Stable && now >= since + MIN_STABLE_TIME
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_group_that_rebalances_or_has_just_done_so_has_not_converged() {
-        let now = Time(60_000_000);
-        for (state, since, converged) in [
-            (GroupState::Stable, 45_000_000, true),
-            (GroupState::Stable, 45_000_001, false),
-            (GroupState::PreparingRebalance, 1, false),
-            (GroupState::CompletingRebalance, 1, false),
-        ] {
-            assert_eq!(has_converged(state, Time(since), now), converged, "{state:?} since {since}");
-        }
-    }
 }

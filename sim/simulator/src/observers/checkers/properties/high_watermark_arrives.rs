@@ -33,7 +33,7 @@ const PROPAGATION_TIME: Micros = Micros(2_000_000);
 /// The interval at which groups append commits to `__consumer_offsets` (`auto.commit.interval.ms`).
 const BETWEEN_COMMITS: Micros = Micros(5_000_000);
 
-pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+pub fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
         let Some(committed_log) = history.get(partition) else { continue };
         // Skip a partition that is still being written to, for example by offset commits. Its followers may not have

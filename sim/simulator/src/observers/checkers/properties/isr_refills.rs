@@ -26,7 +26,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          or to replicas that a replication throttle is holding back",
 };
 
-pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+pub fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
         let Some(committed_log) = history.get(partition) else { continue };
         let mut outside = missing(committed_log);

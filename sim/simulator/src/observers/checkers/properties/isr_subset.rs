@@ -30,11 +30,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// Checks that the ISR of a new partition state has only assigned replicas and includes the leader. `added` lists the
 /// replicas that a reassignment is adding, including those of a reassignment that has since been cancelled.
-pub(in crate::observers::checkers) fn on_state(
-    committed_log: &CommittedLog,
-    added: &[BrokerId],
-    context: &mut Context<'_>,
-) {
+pub fn on_state(committed_log: &CommittedLog, added: &[BrokerId], context: &mut Context<'_>) {
     let Some((broker, isr_violation)) = committed_log.state.as_ref().and_then(|state| problem(state, added))
     else {
         return;
@@ -50,10 +46,7 @@ pub(in crate::observers::checkers) fn on_state(
 
 /// Returns a broker that violates `isr-subset`, and the reason. Either the broker is in the ISR but is not an assigned
 /// replica, or it is the leader but is not in the ISR.
-pub(in crate::observers::checkers) fn problem(
-    state: &StateSeen,
-    added: &[BrokerId],
-) -> Option<(BrokerId, &'static str)> {
+pub fn problem(state: &StateSeen, added: &[BrokerId]) -> Option<(BrokerId, &'static str)> {
     let StateSeen { leader, isr, assigned, .. } = state;
     // An empty assignment is not a violation. A topic deletion removes the replica assignment before the partition
     // states.

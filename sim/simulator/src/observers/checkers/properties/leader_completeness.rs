@@ -33,7 +33,7 @@ pub(in crate::observers::checkers) fn on_state(
 
 /// Checks the current leader's log after a replica has changed. Returns the committed batches that the leader lacks.
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
+pub fn on_change(
     change: &Change,
     committed_log: &mut CommittedLog,
     context: &mut Context<'_>,

@@ -30,11 +30,7 @@ pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog,
 }
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     let risen = change.high_watermark_before != Some(committed_log.replicas[change.index].high_watermark);
     if !risen && !change.cut && !change.role_changed {
         return;

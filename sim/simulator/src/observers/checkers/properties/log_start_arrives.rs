@@ -21,7 +21,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to records that retention has deleted",
 };
 
-pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
+pub fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
         let Some(committed_log) = history.get(partition) else { continue };
         let Some((leader, follower)) = lagging_follower(committed_log) else { continue };

@@ -21,11 +21,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     let seen = &committed_log.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };
     if seen.role != Role::Leader || change.role_changed || seen.high_watermark <= before {

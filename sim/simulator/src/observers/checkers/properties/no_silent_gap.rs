@@ -59,7 +59,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The read position of every consumer in every partition.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct NoSilentGap {
+pub struct NoSilentGap {
     readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
 }
 
@@ -84,7 +84,7 @@ struct Reader {
 }
 
 impl NoSilentGap {
-    pub(in crate::observers::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+    pub fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         match handed {
             Handed::Assignment => self.forget(node, None),
             Handed::Position(partition) => self.forget(node, Some(*partition)),
@@ -102,7 +102,7 @@ impl NoSilentGap {
 
     /// Called when a partition's topic is deleted. Consumers keep their positions in the partition, so this function
     /// marks those positions as belonging to the deleted topic.
-    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let readers = Arc::make_mut(&mut self.readers).iter_mut().filter(|((_, of), _)| *of == partition);
         readers.for_each(|(_, reader)| reader.is_of_deleted_topic = true);
     }
@@ -126,14 +126,14 @@ impl NoSilentGap {
         }
     }
 
-    fn forget(&mut self, node: NodeId, partition: Option<TopicPartition>) {
+    pub fn forget(&mut self, node: NodeId, partition: Option<TopicPartition>) {
         let gone = |(by, of): &(NodeId, TopicPartition)| *by == node && partition.is_none_or(|it| it == *of);
         if self.readers.keys().any(gone) {
             Arc::make_mut(&mut self.readers).retain(|key, _| !gone(key));
         }
     }
 
-    pub(in crate::observers::checkers) fn on_delivery(
+    pub fn on_delivery(
         &mut self,
         node: NodeId,
         delivery: &Delivery,

@@ -24,12 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// Checks that each offset holds only one record. Each polled or acknowledged record is compared with the records that
 /// were seen earlier at its offset.
-pub(in crate::observers::checkers) fn on_delivery(
-    node: NodeId,
-    delivery: &Delivery,
-    history: &mut History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &mut History, context: &mut Context<'_>) {
     if let Delivery::Acked { send, partition, base_offset: Some(offset), broker } = delivery {
         acked_twice(*send, *partition, (*offset, *broker), history, context);
     }

@@ -28,11 +28,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "none",
 };
 
-pub(in crate::observers::checkers) fn on_state(
-    change: &StateChange,
-    committed_log: &CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_state(change: &StateChange, committed_log: &CommittedLog, context: &mut Context<'_>) {
     if !is_broken(change) {
         return;
     }

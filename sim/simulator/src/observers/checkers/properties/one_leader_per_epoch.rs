@@ -19,11 +19,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     let seen = &committed_log.replicas[change.index];
     // Check only the batches that a leader has appended. Skip a replica that has only just become leader: after a
     // broker restart, all the old batches in its log look newly appended to the checkers.

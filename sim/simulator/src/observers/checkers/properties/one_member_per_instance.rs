@@ -29,7 +29,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          It is not checked after a data loss in __consumer_offsets that the settings allow",
 };
 
-type Name = Arc<str>;
+pub type Name = Arc<str>;
 
 /// The member ids that each static member has had, oldest first, by group and instance id.
 #[derive(Clone, Default, Debug)]
@@ -39,7 +39,7 @@ impl OneMemberPerInstance {
     /// Called when a static member receives its assignment or is fenced. After an assignment, this function checks that
     /// no other process is a current member with the same `group.instance.id`. After fencing, it checks that the
     /// coordinator did not fence the member in favour of an older member id.
-    pub(in crate::observers::checkers) fn on_delivery(
+    pub fn on_delivery(
         &mut self,
         node: NodeId,
         delivery: &Delivery,
@@ -112,27 +112,7 @@ impl OneMemberPerInstance {
 ///
 /// `counted` is the coordinator's member id, and `own` is the consumer's. `ids` lists all known member ids of the
 /// instance, oldest first. Returns false if `counted` is not in that list.
-fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
+pub fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
     let place = |id: &Name| ids.iter().rposition(|known| known == id);
     counted.and_then(place) < place(own) && counted.is_some_and(|counted| place(counted).is_some())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_process_that_joined_last_is_the_member() {
-        let ids: [Name; 2] = ["first".into(), "second".into()];
-        for (counted, own, wrong) in [
-            (Some("first"), "second", true),
-            (Some("second"), "first", false),
-            // In this test case a third consumer process has joined with the same `group.instance.id`. Its member id is
-            // not in `ids` yet, because the checker learns a member id only when the member receives its assignment.
-            (Some("third"), "second", false),
-            (None, "second", false),
-        ] {
-            assert_eq!(is_older(&ids, counted.map(Name::from).as_ref(), &own.into()), wrong, "{counted:?}");
-        }
-    }
 }

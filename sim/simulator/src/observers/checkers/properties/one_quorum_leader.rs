@@ -22,11 +22,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          controllers have lost records from their disks",
 };
 
-pub(in crate::observers::checkers) fn on_leading(
-    leading: &Leading<'_>,
-    seen: &QuorumSeen,
-    context: &mut Context<'_>,
-) {
+pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(other) = other_leader(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };
     let name = |node| context.nodes.name(node).to_owned();
     let line = format!(

@@ -44,7 +44,7 @@ pub(in crate::observers::checkers) fn on_order(
 
 /// Detects a controller request that was meant for an earlier incarnation of the broker. For such a request, returns
 /// the broker epoch in the request and the broker's current epoch.
-pub(in crate::observers::checkers) fn problem(order: &CarriedOut) -> Option<(i64, i64)> {
+pub fn problem(order: &CarriedOut) -> Option<(i64, i64)> {
     let (meant_for, own) = (order.meant_for?, order.in_life?);
     (meant_for < own).then_some((meant_for.0, own.0))
 }

@@ -25,11 +25,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          machines lost power; a replica that was deleted",
 };
 
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }

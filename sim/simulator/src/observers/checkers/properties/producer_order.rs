@@ -27,12 +27,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          requests in flight (unless the scenario enables this property)",
 };
 
-pub(in crate::observers::checkers) fn on_delivery(
-    node: NodeId,
-    delivery: &Delivery,
-    history: &mut History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &mut History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset: Some(offset), .. } = delivery else { return };
     if !context.ledger.keeps_order(node) {
         return;
@@ -101,7 +96,7 @@ const PRUNE_EVERY: usize = 128;
 ///
 /// The check compares a record only with its two neighbours in the producer's `send()` order. It therefore needs only
 /// one acknowledged record from before the producer's oldest pending `send()`: the last one.
-fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
+pub fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = committed_log.sent.iter().map(|(producer, ..)| *producer).collect_set();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
@@ -135,34 +130,4 @@ fn are_in_one_log(one: SendId, two: SendId, committed_log: &CommittedLog, contex
 fn has_both(committed_log: &CommittedLog, one: &BatchInfo, two: &BatchInfo) -> bool {
     let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
     committed_log.replicas.iter().any(|seen| holds(&seen.batches, one) && holds(&seen.batches, two))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::base::facts::Handed;
-    use crate::base::record_name::RecordName;
-    use kafka::ids::TopicPartition;
-    use kafka::time::Time;
-
-    #[test]
-    fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {
-        // The test makes nine `send()` calls: producer 1 makes the odd-numbered calls, and producer 2 the even-numbered
-        // ones. All calls except call 6 are acknowledged.
-        let partition = TopicPartition::new("orders", 0);
-        let (mut committed_log, mut ledger) = (CommittedLog::new(partition), Ledger::default());
-        for id in 1..10 {
-            let (producer, send) = (NodeId(2 - id as u16 % 2), SendId(id));
-            let handed = Handed::Records { send, partition, record: RecordName::Bytes(1), count: 1 };
-            ledger.on_handed(producer, &handed, Time::ZERO);
-            if id != 6 {
-                let acked =
-                    Delivery::Acked { send, partition, base_offset: None, broker: kafka::ids::BrokerId(1) };
-                ledger.on_delivery(producer, &acked, Time::ZERO, &History::default());
-                committed_log.sent.push((producer, send, Offset(id as i64)));
-            }
-        }
-        prune_sent(&mut committed_log, &ledger);
-        assert!(committed_log.sent.iter().map(|(_, send, _)| send.0).eq([4, 8, 9]));
-    }
 }

@@ -21,11 +21,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          controllers have lost records from their disks",
 };
 
-pub(in crate::observers::checkers) fn on_leading(
-    leading: &Leading<'_>,
-    seen: &QuorumSeen,
-    context: &mut Context<'_>,
-) {
+pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(now) = leading.high_watermark.filter(|now| *now < seen.high_watermark) else { return };
     if !leading.is_newest || seen.is_excused(context.nodes) {
         return;

@@ -19,12 +19,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_delivery(
-    node: NodeId,
-    delivery: &Delivery,
-    history: &History,
-    context: &mut Context<'_>,
-) {
+pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, batches, high_watermark, broker, .. } = delivery else { return };
     let Some(committed_log) = history.get(*partition) else { return };
     let Some(last) = batches.last().filter(|last| last.header.last_offset() >= *high_watermark) else {

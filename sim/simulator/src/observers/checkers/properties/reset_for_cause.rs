@@ -35,7 +35,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The position of every consumer that has received records, by partition.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct ResetForCause {
+pub struct ResetForCause {
     readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
 }
 
@@ -54,7 +54,7 @@ pub(in crate::observers::checkers) struct Reader {
 }
 
 impl ResetForCause {
-    pub(in crate::observers::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
+    pub fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         match handed {
             Handed::Assignment => self.on_process_event(node),
             Handed::Position(partition) => self.forget(node, *partition),
@@ -74,13 +74,13 @@ impl ResetForCause {
 
     /// Forgets the consumers' positions in a partition whose topic was deleted, so that a later reset of those
     /// positions is not reported as a violation.
-    pub(in crate::observers::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.readers).retain(|(_, of), _| *of != partition);
     }
 
     /// Forgets a consumer's position in a partition. Resets of that position are then not checked until the consumer
     /// receives records again.
-    pub(in crate::observers::checkers) fn forget(&mut self, node: NodeId, partition: TopicPartition) {
+    pub fn forget(&mut self, node: NodeId, partition: TopicPartition) {
         if self.readers.contains_key(&(node, partition)) {
             Arc::make_mut(&mut self.readers).remove(&(node, partition));
         }
@@ -89,11 +89,7 @@ impl ResetForCause {
     /// Finds the consumer positions that became invalid when a replica changed its role, truncated its log or raised
     /// its log start offset. A later reset of those positions is not reported as a violation.
     #[inline]
-    pub(in crate::observers::checkers) fn on_change(
-        &mut self,
-        change: &Change,
-        committed_log: &CommittedLog,
-    ) {
+    pub fn on_change(&mut self, change: &Change, committed_log: &CommittedLog) {
         let moved = change.role_changed || change.cut || change.start_rose;
         if !moved || self.readers.is_empty() {
             return;
@@ -113,7 +109,7 @@ impl ResetForCause {
         }
     }
 
-    pub(in crate::observers::checkers) fn on_delivery(
+    pub fn on_delivery(
         &mut self,
         node: NodeId,
         delivery: &Delivery,

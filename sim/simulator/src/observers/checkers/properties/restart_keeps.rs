@@ -30,11 +30,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Context<'_>) {
     let Some(lost) = change.lost_over_restart else { return };
     let broker = context.nodes.name(change.node).to_owned();
     context.find(&INFO, committed_log, lost.base_offset, || {
@@ -48,16 +44,12 @@ pub(in crate::observers::checkers) fn on_change(
 }
 
 /// Returns the offset up to which a log's records must survive a restart of its broker.
-pub(in crate::observers::checkers) fn safe_end(before: &Seen) -> Offset {
+pub fn safe_end(before: &Seen) -> Offset {
     if before.lost_power { before.flushed } else { before.end }
 }
 
 /// Returns the first batch that a log lost in a restart although it should have survived. A batch should survive if its
 /// last offset is at or above the log start offset (`start`) and below the offset `safe`.
-pub(in crate::observers::checkers) fn first_lost(
-    dropped: &[BatchInfo],
-    safe: Offset,
-    start: Offset,
-) -> Option<BatchInfo> {
+pub fn first_lost(dropped: &[BatchInfo], safe: Offset, start: Offset) -> Option<BatchInfo> {
     dropped.iter().copied().find(|batch| batch.last_offset >= start && batch.last_offset < safe)
 }

@@ -27,7 +27,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The details of one deletion of a replica's oldest log segments by retention.
-pub(in crate::observers::checkers) struct Deletion<'a> {
+pub struct Deletion<'a> {
     /// The deleted batches, oldest first.
     pub batches: &'a [BatchInfo],
     /// The replica's log start offset before the deletion.
@@ -77,7 +77,7 @@ impl Deletion<'_> {
     }
 }
 
-pub(in crate::observers::checkers) fn on_deletion(
+pub fn on_deletion(
     node: NodeId,
     partition: TopicPartition,
     deletion: &Deletion<'_>,

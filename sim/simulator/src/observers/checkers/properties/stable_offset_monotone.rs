@@ -26,12 +26,12 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The last stable offset (LSO) of each leader. A leader has an entry only while its LSO is below its high watermark.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct StableOffsetMonotone {
+pub struct StableOffsetMonotone {
     held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,
 }
 
 impl StableOffsetMonotone {
-    pub(in crate::observers::checkers) fn on_change(
+    pub fn on_change(
         &mut self,
         change: &Change,
         view: &ReplicaView<'_>,
@@ -43,7 +43,7 @@ impl StableOffsetMonotone {
 
     /// Checks that a leader's new last stable offset (`now`) is not lower than its previous one.
     #[inline]
-    pub(in crate::observers::checkers) fn on_offset(
+    pub fn on_offset(
         &mut self,
         change: &Change,
         now: Offset,

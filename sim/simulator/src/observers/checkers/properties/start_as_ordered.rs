@@ -24,7 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_change(
+pub fn on_change(
     change: &Change,
     committed_log: &CommittedLog,
     ever_deleted: Offset,

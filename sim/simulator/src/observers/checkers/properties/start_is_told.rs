@@ -26,7 +26,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::observers::checkers) fn on_delivery(
+pub fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
     ends: &EndOffsetMonotone,

@@ -54,6 +54,6 @@ pub(in crate::observers::checkers) fn on_deletion(
 /// `own` is the leader epoch that the replica had when it was deleted. `out` is the last leader epoch in which the
 /// broker was not assigned to the partition, or was being removed from it. The request was stale if `own` is newer than
 /// `out`.
-pub(in crate::observers::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
+pub fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
     own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
 }

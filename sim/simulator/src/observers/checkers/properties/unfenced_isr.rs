@@ -106,7 +106,7 @@ fn fenced_in_isrs(
 
 /// Returns the fenced brokers that should have been removed from this ISR. The last ISR member of a partition without a
 /// leader may stay, so it is not returned.
-pub(in crate::observers::checkers) fn fenced_members(
+pub fn fenced_members(
     leader: BrokerId,
     isr: &[BrokerId],
     is_fenced: impl Fn(BrokerId) -> bool,

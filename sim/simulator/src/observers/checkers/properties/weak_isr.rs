@@ -24,11 +24,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          has lost records is not checked until it is in the ISR again and has every committed record",
 };
 
-pub(in crate::observers::checkers) fn on_change(
-    change: &Change,
-    committed_log: &mut CommittedLog,
-    context: &mut Context<'_>,
-) {
+pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
@@ -124,12 +120,7 @@ pub(in crate::observers::checkers) fn applies(
 
 /// Compares two replica logs in the offset range `[from, limit)`. Returns the offset of the first batch of the log
 /// `here` that is missing or different in the log `there`.
-pub(in crate::observers::checkers) fn first_missing(
-    here: &Log,
-    there: &Log,
-    from: Offset,
-    limit: Offset,
-) -> Option<Offset> {
+pub fn first_missing(here: &Log, there: &Log, from: Offset, limit: Offset) -> Option<Offset> {
     if goes_on_alike(here, there, from, limit) {
         return None;
     }

@@ -41,7 +41,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          offsets after records of __consumer_offsets or __transaction_state were lost or deleted",
 };
 
-pub(in crate::observers::checkers) fn finish(
+pub fn finish(
     audit: &Audit,
     consumed: &Consumed,
     history: &History,
@@ -146,10 +146,7 @@ fn waits(group: &Group, partition: TopicPartition) -> bool {
 ///
 /// - No transaction is known to have committed.
 /// - `stored` comes from a transaction that may have been the last to commit.
-pub(in crate::observers::checkers) fn missing(
-    all: &[(&Transaction, Offset)],
-    stored: Option<Offset>,
-) -> Option<Offset> {
+pub fn missing(all: &[(&Transaction, Offset)], stored: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {
         committed().any(|(later, _)| transaction.is_before(later))
@@ -162,7 +159,7 @@ pub(in crate::observers::checkers) fn missing(
 /// Returns whether a group's committed offset (`stored`) comes from a transaction that was not committed. That is the
 /// case if at least one transaction passed the offset to `sendOffsetsToTransaction`, and none of those transactions can
 /// have committed.
-pub(in crate::observers::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
+pub fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
     let mut own = all.iter().filter(|(_, offset)| *offset == stored).peekable();
     own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())
 }

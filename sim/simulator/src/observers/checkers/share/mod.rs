@@ -14,7 +14,7 @@
 pub mod account;
 pub(crate) mod leaders;
 pub(super) mod properties;
-mod ranges;
+pub mod ranges;
 mod storage;
 
 use super::memory::history::History;

@@ -28,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most entries that are kept. When there are more, the oldest tenth is removed.
-const MOST_ENTRIES: usize = 10_000;
+pub const MOST_ENTRIES: usize = 10_000;
 
 /// The most characters in the text of an entry.
 const LONGEST_TEXT: usize = 600;
@@ -69,7 +69,7 @@ struct Series {
 
 impl Recorder {
     /// Creates the recorder of a cluster that serves real clients.
-    pub(crate) fn for_real_clients() -> Recorder {
+    pub fn for_real_clients() -> Recorder {
         Recorder { on: true, closest: Zoom::Story, live: Some(Box::default()), ..Recorder::default() }
     }
 
@@ -361,12 +361,12 @@ fn broker_states(nodes: &Nodes) -> Arc<str> {
 }
 
 /// Returns at most `most` characters of a text that may come from a client, without control characters.
-pub(super) fn shortened(text: &str, most: usize) -> String {
+pub fn shortened(text: &str, most: usize) -> String {
     harmless(&abbreviated(text, most)).into_owned()
 }
 
 /// Abbreviates each UUID in a text to its first eight digits. Kafka Streams puts a UUID into its client ids.
-fn with_short_uuids(text: &str) -> String {
+pub fn with_short_uuids(text: &str) -> String {
     const SHAPE: &[u8] = b"xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
     let fits =
         |(byte, shape): (&u8, &u8)| if *shape == b'x' { byte.is_ascii_hexdigit() } else { byte == shape };
@@ -387,34 +387,5 @@ fn is_small(value: &Value) -> bool {
         Value::List(values) => values.len() <= 16 && values.iter().all(is_small),
         Value::Fields(fields) => fields.iter().all(|(_, value)| is_small(value)),
         _ => true,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_newest_entries_are_kept_and_the_others_are_counted() {
-        let (mut recorder, steps) = (Recorder::for_real_clients(), 2 * MOST_ENTRIES + 7);
-        (0..steps).for_each(|number| recorder.step(Time::ZERO, &number.to_string()));
-        let [Entry::Words { text, .. }, Entry::Step { heading: first, .. }, ..] = recorder.entries() else {
-            panic!("the story must begin with the number of entries that are left out");
-        };
-        assert_eq!(*text, format!("The first {first} entries of the story are left out."));
-        assert_eq!(first.parse(), Ok(steps - (recorder.entries().len() - 1)));
-        assert!(recorder.entries().len() <= MOST_ENTRIES);
-    }
-
-    #[test]
-    fn only_whole_uuids_are_abbreviated() {
-        let text = "ä-bfa13bbb-39e7-4816-b2d2-0c98a8dc14d3-1, bfa13bbb-39e7-4816-b2d2-ä";
-        assert_eq!(with_short_uuids(text), "ä-bfa13bbb…-1, bfa13bbb-39e7-4816-b2d2-ä");
-    }
-
-    #[test]
-    fn a_text_is_shortened_between_characters_and_has_no_control_characters() {
-        assert_eq!(shortened("ä\x1bäää", 3), "ä\\u001bä…");
-        assert_eq!(shortened("äää", 3), "äää");
     }
 }

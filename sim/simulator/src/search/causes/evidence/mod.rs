@@ -6,12 +6,12 @@
 //! violation. Evidence must show every precondition of its flaw, for the partition and the record that failed.
 //! Otherwise a bug in Trial could pass as a known flaw of Kafka.
 
-mod groups;
+pub mod groups;
 mod logs;
 mod metadata;
 mod power_loss;
 mod producers;
-mod transactions;
+pub mod transactions;
 
 use super::case::Case;
 use super::deleted_producer_state;
@@ -30,7 +30,7 @@ use std::collections::BTreeMap;
 
 /// What must be observed in a failing run to show that a known Kafka bug was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Evidence {
+pub enum Evidence {
     /// No separate evidence is needed, because the simulator can switch this Kafka bug off. If the runs with and
     /// without the bug differ, the bug was triggered. [`super::confirm`] finds the point at which they first differ.
     Decision,
@@ -110,7 +110,7 @@ impl Evidence {
 
     /// Searches a failing run for this evidence that a known Kafka bug was triggered. Returns a sentence that describes
     /// what was found. `violation` is the run's property violation, or `None` if the run fails in another way.
-    pub(super) fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
+    pub fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
         let run = Run { case, until: violation.map_or(Time::NEVER, |violation| violation.at), budget };
         match self {
             Evidence::Decision => None,
@@ -160,7 +160,7 @@ impl Run<'_> {
     ///
     /// The search includes one event after the violation. If a scenario step such as a restart caused the violation,
     /// the step's effect is not visible until that event, or until the end of the run.
-    fn first(&self, mut check: impl FnMut(&World) -> Option<String>) -> Option<String> {
+    pub fn first(&self, mut check: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
         let gone = self.case.watched(self.budget, &mut |world: &World| {
             let counts = world.now() <= self.until || !was_seen;
@@ -192,93 +192,4 @@ fn can_explain(partition: TopicPartition, violation: &Violation) -> bool {
     let needs_coordinators =
         !matches!(Scope::of(violation.property), Scope::Quorum | Scope::Replication | Scope::Producers);
     partition == violation.partition || needs_coordinators && is_internal(partition.topic.name())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::scenarios::source::Source;
-    use kafka::era::Era;
-    use kafka::ids::Offset;
-    use trial::scenarios::text::parse::parse;
-
-    fn builtin(name: &str, release: &str) -> Case {
-        let era = Era::parse(release).unwrap();
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
-        let ready = trial::scenarios::text::parse::read(&path, Some(&era), &[]).unwrap();
-        Case::of(ready.scenario(), &era, 0)
-    }
-
-    #[test]
-    fn what_happened_to_another_group_is_no_evidence() {
-        for (name, evidence) in [
-            ("consumer-protocol/idle-offset-expires", Evidence::OffsetExpired),
-            ("groups/restart-before-first-commit", Evidence::ResetBeforeFirstCommit),
-        ] {
-            let case = builtin(name, "4.4");
-            let mut violation = case.first(false).unwrap().result.violations[0].clone();
-            assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{name}");
-            violation.report[0] = violation.report[0].replacen("group ", "group other-", 1);
-            assert_eq!(evidence.find(&case, Some(&violation), Budget::default()), None, "{name}");
-        }
-    }
-
-    #[test]
-    fn the_lost_marker_of_another_producer_is_no_evidence() {
-        let text = r#"{ "title": "Only the second producer's marker is lost",
-          "cluster": { "controller_at": "broker-0", "brokers": 3,
-            "topics": { "t": { "assignment": [[1, 2]] }, "__transaction_state": { "assignment": [[0]] } },
-            "clients": { "producer-1": { "transactional.id": "a" }, "producer-2": { "transactional.id": "b" } } },
-          "in_force": ["stable-offset-arrives"],
-          "steps": [
-            { "init": ["producer-1", "producer-2"] }, { "begin": ["producer-1", "producer-2"] },
-            { "produce": { "to": "t-0", "by": "producer-1", "value": "m1" } }, { "run_until": { "acked": "m1" } },
-            { "produce": { "to": "t-0", "by": "producer-2", "value": "m2" } }, { "run_until": { "acked": "m2" } },
-            { "abort": "producer-1" }, { "run_for": "1s" }, { "shutdown": "broker-2" }, { "run_for": "5s" },
-            { "abort": "producer-2" }, { "run_for": "1s" }, { "kill": "broker-1" }, { "run_for": "20s" },
-            { "restart": "broker-2" }, { "run_for": "5s" }, { "elect_unclean": "t-0" }, { "run_for": "70s" }],
-          "verdicts": { "3.9": { "violates": ["stable-offset-arrives"] } } }"#;
-        let parsed = parse(Source::of("markers.json", text)).unwrap();
-        let case = Case::of(&parsed.scenario, &Era::parse("3.9").unwrap(), 0);
-        let mut violation = case.first(false).unwrap().result.violations[0].clone();
-        violation.property = "committed-read";
-        for (offset, is_there) in [(0, false), (1, true)] {
-            violation.offset = Offset(offset);
-            let found = Evidence::TransactionEndLost.find(&case, Some(&violation), Budget::default());
-            assert_eq!(found.is_some(), is_there, "offset {offset}: {found:?}");
-        }
-    }
-
-    #[test]
-    fn evidence_is_found_only_where_its_flaw_is_at_work() {
-        let cases = [
-            ("election/last-replica-standing", "2.8", Evidence::LossInIsr, true),
-            ("election/last-replica-standing", "2.8", Evidence::LossOfLastLeader, false),
-            ("truncation/high-watermark", "0.10.2", Evidence::LossInIsr, false),
-            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataLost, true),
-            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataDirectoryLost, false),
-            ("quorum/late-broker-registration", "4.4", Evidence::RegistrationReplaced, true),
-            ("quorum/quick-restart-after-kill", "4.4", Evidence::RegistrationReplaced, false),
-            ("transactions/late-end-txn", "3.9", Evidence::LateRequest, true),
-            ("transactions/late-end-txn", "3.9", Evidence::RepeatedMarker, false),
-            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::RepeatedMarker, true),
-            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::LateRequest, false),
-            ("transactions/coordinator-clock-set-back", "2.8", Evidence::TransactionEndLost, false),
-            ("transactions/coordinator-clock-set-back", "2.8", Evidence::CoordinatorClockBehind, true),
-            ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::ResentInNewEpoch, true),
-            ("log/retry-after-retention", "4.4", Evidence::ResentInNewEpoch, false),
-            ("log/truncation-undone-by-power-loss", "4.4", Evidence::TruncationUndone, true),
-            ("election/last-replica-standing", "2.8", Evidence::TruncationUndone, false),
-            ("log/directory-lost-by-power-loss", "4.4", Evidence::DirectoryLost, true),
-            ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),
-            ("log/retry-after-retention", "4.4", Evidence::RetriedBatchDeleted, true),
-            ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
-        ];
-        for (name, release, evidence, is_there) in cases {
-            let case = builtin(name, release);
-            let violations = case.first(false).unwrap().result.violations;
-            let found = evidence.find(&case, violations.first(), Budget::default());
-            assert_eq!(found.is_some(), is_there, "{name}: {evidence:?}: {found:?}");
-        }
-    }
 }

@@ -28,16 +28,12 @@ pub(super) fn default_in(release: Release, kind: ConfigKind, setting: &str) -> O
 
 impl ChangedDefault {
     /// Returns the first change of the default after `release`.
-    pub(super) fn after(release: Release, kind: ConfigKind, setting: &'static str) -> Option<ChangedDefault> {
+    pub fn after(release: Release, kind: ConfigKind, setting: &'static str) -> Option<ChangedDefault> {
         ChangedDefault::all(kind, setting).into_iter().find(|change| change.since > release)
     }
 
     /// Returns the change that gave `release` its default.
-    pub(super) fn before(
-        release: Release,
-        kind: ConfigKind,
-        setting: &'static str,
-    ) -> Option<ChangedDefault> {
+    pub fn before(release: Release, kind: ConfigKind, setting: &'static str) -> Option<ChangedDefault> {
         ChangedDefault::all(kind, setting).into_iter().rfind(|change| change.since <= release)
     }
 
@@ -64,22 +60,4 @@ pub(super) fn is_set_on_servers(scenario: &Scenario, setting: &str) -> bool {
     tables.extend(cluster.brokers.0.0.iter().map(|(_, own)| own));
     tables.extend(cluster.controller_settings.0.iter().map(|entry| &entry.settings));
     tables.iter().any(|settings| settings.get(setting).is_some())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_default_of_unclean_elections_changed_in_0_11() {
-        let setting = "unclean.leader.election.enable";
-        let since = Release::new(0, 11, 0);
-        let old = Era::parse("0.10.2").unwrap().release;
-        let new = Era::parse("4.4").unwrap().release;
-        let change = ChangedDefault::after(old, ConfigKind::Broker, setting).unwrap();
-        assert_eq!((change.from, change.to, change.since.line()), ("true", "false", since.line()));
-        assert_eq!(ChangedDefault::before(new, ConfigKind::Broker, setting), Some(change));
-        assert_eq!(ChangedDefault::before(old, ConfigKind::Broker, setting), None);
-        assert_eq!(ChangedDefault::after(new, ConfigKind::Broker, setting), None);
-    }
 }

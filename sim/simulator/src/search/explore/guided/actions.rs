@@ -27,7 +27,7 @@ use std::collections::BTreeSet;
 
 /// The kinds of action.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Action {
+pub enum Action {
     /// A producer sends records.
     Write,
     /// A transactional producer makes its next call.

@@ -28,7 +28,7 @@ pub struct Batch {
 }
 
 /// The result of one guided trial.
-pub(super) struct Trial {
+pub struct Trial {
     /// The outcome, without the details of a failure. Its seed is the trial's number. Its events are only those that
     /// were simulated for this trial.
     pub outcome: Outcome,

@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The maximum number of states that keep a run. Beyond it, the most common states lose theirs.
-pub(super) const MOST_STARTS: usize = 20_000;
+pub const MOST_STARTS: usize = 20_000;
 
 /// The maximum number of different runs that are kept. Runs take most of the memory of a search.
-pub(super) const MOST_PLANS: usize = 4_000;
+pub const MOST_PLANS: usize = 4_000;
 
 /// The maximum number of states that are counted. Further states are ignored.
 const MOST_STATES: usize = 1_000_000;
@@ -31,7 +31,7 @@ const TOURNAMENT: usize = 12;
 
 /// A state that a batch can continue from.
 #[derive(Clone, Debug)]
-pub(super) struct Start {
+pub struct Start {
     /// The hash that identifies the state.
     pub state: u64,
     /// A run that reaches the state.
@@ -43,7 +43,7 @@ pub(super) struct Start {
 
 /// How often trials have reached a state, and continued from it.
 #[derive(Copy, Clone, Default, Debug)]
-pub(super) struct Counts {
+pub struct Counts {
     /// The number of trials that have reached the state.
     pub reached: u32,
     /// The number of trials that have continued from the state. A trial that failed counts several times.
@@ -52,7 +52,7 @@ pub(super) struct Counts {
 
 /// The states that a search has reached.
 #[derive(Default)]
-pub(super) struct Corpus {
+pub struct Corpus {
     counts: BTreeMap<u64, Counts>,
     starts: BTreeMap<Area, Vec<Start>>,
     /// The index of each state in its list in `starts`.

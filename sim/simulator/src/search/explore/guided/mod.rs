@@ -22,16 +22,14 @@
 
 mod actions;
 mod applications;
-mod batch;
-mod corpus;
+pub mod batch;
+pub mod corpus;
 mod replicas;
-mod root;
-mod run;
+pub mod root;
+pub mod run;
 pub mod saved;
-mod search;
-mod states;
-#[cfg(test)]
-mod tests;
+pub mod search;
+pub mod states;
 mod triage;
 
 pub use search::GuidedSearch;
@@ -40,7 +38,7 @@ use super::draw::{Draw, Draws};
 
 /// What a random value of the guided search is used for.
 #[derive(Copy, Clone)]
-enum Part {
+pub enum Part {
     /// The variation of a run's cluster and workload.
     Root,
     /// The choice of the state from which a batch continues.
@@ -54,7 +52,7 @@ enum Part {
 }
 
 impl Part {
-    fn draw(self, draws: &Draws, ordinal: u32) -> Draw {
+    pub fn draw(self, draws: &Draws, ordinal: u32) -> Draw {
         draws.of_guided(self as u16, ordinal)
     }
 }

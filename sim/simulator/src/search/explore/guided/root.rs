@@ -28,7 +28,7 @@ pub(super) const FIRST_CONSUMER: &str = "consumer-1";
 const RESET: &str = "auto.offset.reset";
 
 /// A cluster with its fixed steps.
-pub(super) struct Root {
+pub struct Root {
     pub seed: u64,
     pub edition: Edition,
     /// The scenario that the run starts from. Its steps are not executed.

@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 /// A step, and the time at which it runs.
 #[derive(Clone, Debug)]
-pub(super) struct Timed {
+pub struct Timed {
     pub at: Time,
     /// The time of the action that the step belongs to. `None` for a step of the root's script.
     pub chosen_at: Option<Time>,
@@ -37,7 +37,7 @@ pub(super) struct Timed {
 
 /// The steps of a finished run, from which a later run can repeat any prefix.
 #[derive(Debug)]
-pub(super) struct GuidedPlan {
+pub struct GuidedPlan {
     /// The seed of the root.
     pub seed: u64,
     pub edition: Edition,
@@ -66,7 +66,7 @@ const GROUP_CONVERGES: &str = "group-converges";
 
 /// A guided run in progress. A clone continues independently from the same state.
 #[derive(Clone)]
-pub(super) struct Run<'a> {
+pub struct Run<'a> {
     pub root: &'a Root,
     question: &'a Question,
     stepper: Stepper<'a>,

@@ -115,7 +115,7 @@ impl<'a> GuidedSearch<'a> {
     }
 
     /// Runs the batches of one round, and adds their states to the corpus.
-    pub(super) fn run_batches(
+    pub fn run_batches(
         &mut self,
         most: u64,
         executor: &impl Executor,

@@ -21,7 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The kinds of states. The search chooses a kind first, so that a kind with many states does not get all the trials.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Area {
+pub enum Area {
     /// The state of a replica, alone or with an event.
     Replica,
     /// The states of two replicas of one partition.
@@ -38,7 +38,7 @@ pub(super) enum Area {
 
 /// The moment at which a run first reached a state.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Moment {
+pub struct Moment {
     pub area: Area,
     pub at: Time,
     /// The node that the state is about.
@@ -65,7 +65,7 @@ const CASE_FIELDS: [&str; 6] = ["error", "reason", "state", "role", "api", "name
 
 /// Follows a run, and collects the states that it reaches.
 #[derive(Clone, Default)]
-pub(super) struct Observer {
+pub struct Observer {
     /// The states reached since [`Observer::start`]. `None` before that call and after [`Observer::stop`].
     reached: Option<BTreeMap<u64, Moment>>,
     pub moves: Moves,

@@ -1,0 +1,3 @@
+//! Tests of the released types.
+
+mod grammar;

@@ -1,0 +1,12 @@
+//! The tests of the simulator's modules, one file for each. They link the optimized simulator that the other tests
+//! use. As unit tests, they would compile all of it a second time.
+
+mod base;
+mod checkers;
+mod compat;
+mod engine;
+mod files;
+mod observers;
+mod scenarios;
+mod search;
+mod simulation;

@@ -1,0 +1,89 @@
+//! Tests of `simulator::search::causes::evidence`.
+
+use crate::files::parse;
+use kafka::era::Era;
+use kafka::ids::Offset;
+use simulator::scenarios::run::Budget;
+use simulator::scenarios::source::Source;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::evidence::{Evidence, groups, transactions};
+
+fn builtin(name: &str, release: &str) -> Case {
+    let era = Era::parse(release).unwrap();
+    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
+    let ready = crate::files::read(&path, Some(&era), &[]).unwrap();
+    Case::of(ready.scenario(), &era, 0)
+}
+
+#[test]
+fn what_happened_to_another_group_is_no_evidence() {
+    for (name, evidence) in [
+        ("consumer-protocol/idle-offset-expires", Evidence::OffsetExpired),
+        ("groups/restart-before-first-commit", Evidence::ResetBeforeFirstCommit),
+    ] {
+        let case = builtin(name, "4.4");
+        let mut violation = case.first(false).unwrap().result.violations[0].clone();
+        assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{name}");
+        violation.report[0] = violation.report[0].replacen("group ", "group other-", 1);
+        assert_eq!(evidence.find(&case, Some(&violation), Budget::default()), None, "{name}");
+    }
+}
+
+#[test]
+fn the_lost_marker_of_another_producer_is_no_evidence() {
+    let text = r#"{ "title": "Only the second producer's marker is lost",
+          "cluster": { "controller_at": "broker-0", "brokers": 3,
+            "topics": { "t": { "assignment": [[1, 2]] }, "__transaction_state": { "assignment": [[0]] } },
+            "clients": { "producer-1": { "transactional.id": "a" }, "producer-2": { "transactional.id": "b" } } },
+          "in_force": ["stable-offset-arrives"],
+          "steps": [
+            { "init": ["producer-1", "producer-2"] }, { "begin": ["producer-1", "producer-2"] },
+            { "produce": { "to": "t-0", "by": "producer-1", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+            { "produce": { "to": "t-0", "by": "producer-2", "value": "m2" } }, { "run_until": { "acked": "m2" } },
+            { "abort": "producer-1" }, { "run_for": "1s" }, { "shutdown": "broker-2" }, { "run_for": "5s" },
+            { "abort": "producer-2" }, { "run_for": "1s" }, { "kill": "broker-1" }, { "run_for": "20s" },
+            { "restart": "broker-2" }, { "run_for": "5s" }, { "elect_unclean": "t-0" }, { "run_for": "70s" }],
+          "verdicts": { "3.9": { "violates": ["stable-offset-arrives"] } } }"#;
+    let parsed = parse(Source::of("markers.json", text)).unwrap();
+    let case = Case::of(&parsed.scenario, &Era::parse("3.9").unwrap(), 0);
+    let mut violation = case.first(false).unwrap().result.violations[0].clone();
+    violation.property = "committed-read";
+    for (offset, is_there) in [(0, false), (1, true)] {
+        violation.offset = Offset(offset);
+        let found = Evidence::TransactionEndLost.find(&case, Some(&violation), Budget::default());
+        assert_eq!(found.is_some(), is_there, "offset {offset}: {found:?}");
+    }
+}
+
+#[test]
+fn evidence_is_found_only_where_its_flaw_is_at_work() {
+    let cases = [
+        ("election/last-replica-standing", "2.8", Evidence::LossInIsr, true),
+        ("election/last-replica-standing", "2.8", Evidence::LossOfLastLeader, false),
+        ("truncation/high-watermark", "0.10.2", Evidence::LossInIsr, false),
+        ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataLost, true),
+        ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataDirectoryLost, false),
+        ("quorum/late-broker-registration", "4.4", Evidence::RegistrationReplaced, true),
+        ("quorum/quick-restart-after-kill", "4.4", Evidence::RegistrationReplaced, false),
+        ("transactions/late-end-txn", "3.9", Evidence::LateRequest, true),
+        ("transactions/late-end-txn", "3.9", Evidence::RepeatedMarker, false),
+        ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::RepeatedMarker, true),
+        ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::LateRequest, false),
+        ("transactions/coordinator-clock-set-back", "2.8", Evidence::TransactionEndLost, false),
+        ("transactions/coordinator-clock-set-back", "2.8", Evidence::CoordinatorClockBehind, true),
+        ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::ResentInNewEpoch, true),
+        ("log/retry-after-retention", "4.4", Evidence::ResentInNewEpoch, false),
+        ("log/truncation-undone-by-power-loss", "4.4", Evidence::TruncationUndone, true),
+        ("election/last-replica-standing", "2.8", Evidence::TruncationUndone, false),
+        ("log/directory-lost-by-power-loss", "4.4", Evidence::DirectoryLost, true),
+        ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),
+        ("log/retry-after-retention", "4.4", Evidence::RetriedBatchDeleted, true),
+        ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
+    ];
+    for (name, release, evidence, is_there) in cases {
+        let case = builtin(name, release);
+        let violations = case.first(false).unwrap().result.violations;
+        let found = evidence.find(&case, violations.first(), Budget::default());
+        assert_eq!(found.is_some(), is_there, "{name}: {evidence:?}: {found:?}");
+    }
+}

@@ -1,0 +1,4 @@
+//! Tests of the simulated cluster.
+
+mod figures;
+mod system;
