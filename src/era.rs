@@ -4,7 +4,8 @@
 //! A behaviour that differs between releases is declared as data, in one of two forms. This file looks up both:
 //!
 //! - A *rule* ([`crate::rules`]) is an enum. Each of its variants names the ranges of releases that behave that way.
-//! - A *table* is a list of pairs: a release, and the value that applies from that release on.
+//! - A *table* is a list of pairs: a release, and the value that applies from that release on. Tables hold only data,
+//!   such as API versions.
 //!
 //! Patch releases can differ: 2.8.0 has a bug that 2.8.1 fixes. A range can therefore be limited to one release branch.
 //!

@@ -11,7 +11,7 @@
 //!   from real Kafka clusters shows that order.
 
 use crate::collections::SharedSort;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 use crate::java_map::{JavaHash, JavaMap, JavaSet};
 use std::cmp::Reverse;
@@ -31,26 +31,17 @@ pub enum HashOrder {
 impl HashOrder {
     /// Returns which kind of hash map (Scala or Java) Kafka's class `ProducerStateManager` uses in this release.
     pub fn of_snapshots(era: &Era) -> HashOrder {
-        HashOrder::of(era, Release::new(3, 5, 0))
+        era.rules.snapshot_order.hash_order()
     }
 
     /// Returns which kind of hash map (Scala or Java) Kafka's class `TransactionLog` uses in this release.
     pub fn of_transactions(era: &Era) -> HashOrder {
-        HashOrder::of(era, Release::new(4, 3, 0))
+        era.rules.transaction_log_order.hash_order()
     }
 
     /// Returns which kind of hash map (Scala or Java) Kafka's group coordinator uses in this release.
     pub(crate) fn of_groups(era: &Era) -> HashOrder {
-        HashOrder::of(era, Release::new(4, 0, 0))
-    }
-
-    fn of(era: &Era, in_java: Release) -> HashOrder {
-        let since = [
-            (Release::FIRST, HashOrder::Scala212),
-            (Release::new(2, 6, 0), HashOrder::Scala213),
-            (in_java, HashOrder::Java),
-        ];
-        *era.release.look_up(&since).expect("the table of hash orders starts before every release")
+        era.rules.assignor_tie.hash_order()
     }
 
     /// Returns the keys in the iteration order of a mutable Scala or Java hash map. `self` selects the kind of map. The

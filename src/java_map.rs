@@ -7,7 +7,7 @@
 //!
 //! Left out: the conversion of a chain into a tree, which needs nine keys in one chain and at least 64 buckets.
 
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 
 /// A key that has a Java `hashCode()`.
@@ -230,16 +230,10 @@ pub enum Grouping {
 }
 
 impl Grouping {
-    /// Which `HashMap` method Kafka's consumer uses to insert keys, for example when it groups partitions by topic:
-    /// `put` before 2.1, and `computeIfAbsent` from 2.1 on. A clean-up commit without a JIRA number switched the
-    /// method, and thereby changed the map's iteration order.
-    const SINCE: &'static [(Release, Grouping)] =
-        &[(Release::FIRST, Grouping::Behind), (Release::new(2, 1, 0), Grouping::InFront)];
-
     /// Returns whether this release's consumer inserts new keys with `HashMap.put` or with `HashMap.computeIfAbsent`,
     /// for example when it groups partitions by topic.
     pub fn of(era: &Era) -> Grouping {
-        *era.release.look_up(Grouping::SINCE).expect("the table of groupings starts before every release")
+        era.rules.topic_grouping.grouping()
     }
 }
 

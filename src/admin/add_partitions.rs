@@ -20,7 +20,7 @@ use super::tool::{
 };
 use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic};
 use crate::messages::api_error::ApiError;
@@ -32,13 +32,6 @@ use crate::zookeeper::znode::{
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// Whether a failure to add partitions has a specific error code, as it does from 1.0 on (KIP-195). Earlier releases
-/// report UNKNOWN_SERVER_ERROR.
-const OWN_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
-
-/// From 3.0 on `kafka-topics.sh` has no `--zookeeper` option, and sends its request to a broker (KIP-604).
-const ASKS_A_BROKER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
 /// The state of a running command that adds partitions to a topic.
 #[derive(Clone, Debug)]
@@ -88,7 +81,7 @@ impl AddPartitions {
     }
 
     fn asks_a_broker(&self, era: &Era) -> bool {
-        self.cluster_partitions.is_some() || era.release.look_up(ASKS_A_BROKER) == Some(&true)
+        self.cluster_partitions.is_some() || era.rules.add_partitions_tool.asks_a_broker()
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -183,7 +176,7 @@ impl AddPartitions {
         if wanted > known as i32 {
             return Ok(());
         }
-        Err(match has_own_errors(era) {
+        Err(match era.rules.add_partitions_errors.has_own_errors() {
             false => failed("The number of partitions for a topic can only be increased"),
             true => OperatorError::new(
                 KafkaError::InvalidPartitions,
@@ -258,7 +251,7 @@ fn validate_new_replicas(
     alive: &BTreeSet<BrokerId>,
     era: &Era,
 ) -> Result<(), OperatorError> {
-    let own = has_own_errors(era);
+    let own = era.rules.add_partitions_errors.has_own_errors();
     let bad = |new: String, old: String| match own {
         true => refuse(KafkaError::InvalidReplicaAssignment, new),
         false => Err(failed(old)),
@@ -312,8 +305,4 @@ fn validate_new_replicas(
              the topic {factor}"
         ),
     )
-}
-
-fn has_own_errors(era: &Era) -> bool {
-    era.release.look_up(OWN_ERRORS) == Some(&true)
 }

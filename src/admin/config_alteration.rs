@@ -23,10 +23,6 @@ const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
 /// The releases in which `DynamicBrokerConfig` is Java code, which prints a set differently from Scala.
 const PRINTS_JAVA_SETS: &[(Release, Release)] = &[(Release::new(4, 3, 0), Release::NEXT)];
 
-/// The releases in which APPEND adds an element that the list already has, and in which APPEND and SUBTRACT on a
-/// setting that is no list are an invalid request.
-const OLD_LIST_OPERATIONS: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 3, 0))];
-
 /// Configuration changes by name. A value of `None` deletes the setting.
 pub(crate) type Changes = BTreeMap<String, Option<String>>;
 
@@ -87,7 +83,7 @@ impl ConfigAlteration {
         };
         // Like Kafka, a change of a list starts from the release's default, and ignores the broker's.
         let list = |name: &str, operation: &ConfigOperation| -> Result<String, OperatorError> {
-            check_operation(kind, name, operation, era.release, has_zookeeper)?;
+            check_operation(kind, name, operation, era, has_zookeeper)?;
             let default = || default_of(kind, era, name).and_then(DefaultValue::text);
             Ok(stored.get(name).cloned().or_else(default).unwrap_or_default())
         };
@@ -103,7 +99,7 @@ impl ConfigAlteration {
                 ConfigOperation::Append(added) => {
                     let list = list(name, operation)?;
                     let mut seen: BTreeSet<&str> = elements(&list).collect_set();
-                    let keeps_repeats = era.release.is_in(OLD_LIST_OPERATIONS);
+                    let keeps_repeats = era.rules.list_operations.keeps_repeats();
                     let added = operands(added).filter(|element| keeps_repeats || seen.insert(*element));
                     Some(elements(&list).chain(added).collect::<Vec<_>>().join(","))
                 }
@@ -133,7 +129,7 @@ pub(crate) fn check_operation(
     kind: ConfigKind,
     name: &str,
     operation: &ConfigOperation,
-    release: Release,
+    era: &Era,
     has_zookeeper: bool,
 ) -> Result<(), OperatorError> {
     let verb = match operation {
@@ -141,8 +137,8 @@ pub(crate) fn check_operation(
         ConfigOperation::Subtract(_) => "subtract",
         ConfigOperation::Set(_) | ConfigOperation::Delete => return Ok(()),
     };
-    let definition = Definition::find(kind, name).filter(|it| it.default_in(release).is_some());
-    let message = match definition.map(|definition| definition.type_in(release)) {
+    let definition = Definition::find(kind, name).filter(|it| it.default_in(era.release).is_some());
+    let message = match definition.map(|definition| definition.type_in(era.release)) {
         Some(ValueType::List) => return Ok(()),
         // The KRaft controller changes the settings of topics. All other changes are first tried by a broker.
         _ if kind == ConfigKind::Topic && !has_zookeeper => {
@@ -151,7 +147,7 @@ pub(crate) fn check_operation(
         Some(_) => format!("Config value {verb} is not allowed for config key: {name}"),
         None => format!("Unknown config name: {name}"),
     };
-    let is_invalid_request = definition.is_some() && release.is_in(OLD_LIST_OPERATIONS);
+    let is_invalid_request = definition.is_some() && era.rules.list_operations.is_invalid_request();
     refuse(if is_invalid_request { KafkaError::InvalidRequest } else { KafkaError::InvalidConfig }, message)
 }
 

@@ -24,7 +24,7 @@ use super::topic_name;
 use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::TieredStorage;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::zookeeper::{OpResult, ZkError};
@@ -36,12 +36,6 @@ use crate::zookeeper::znode::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// The releases in which a broker does not create a topic that is marked for deletion.
-const CHECKS_DELETION_MARK: &[(Release, Release)] = &[(Release::new(3, 1, 0), Release::NEXT)];
-
-/// The releases in which a broker validates the settings of a CreateTopics request before it places the replicas.
-const VALIDATES_SETTINGS_FIRST: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 7, 0))];
 
 /// The state of a running command that creates a topic.
 #[derive(Clone, Debug)]
@@ -87,7 +81,7 @@ impl CreateTopic {
     pub(crate) fn proceed(&mut self, outcome: Outcome, era: &Era, entropy: &mut dyn Entropy) -> Step {
         match &mut self.stage {
             Stage::Begin => {
-                if self.of_request.is_none() || era.release.is_in(VALIDATES_SETTINGS_FIRST) {
+                if self.of_request.is_none() || era.rules.creation_checks.validates_settings_first() {
                     validate_settings(&self.settings, era)?;
                 }
                 match &self.placement {
@@ -202,7 +196,7 @@ impl CreateTopic {
     fn check_topic_exists(&mut self, era: &Era) -> Step {
         topic_name::validate_new(self.topic.name(), era)?;
         self.stage = Stage::Exists;
-        let reads_mark = self.of_request.is_some() && era.release.is_in(CHECKS_DELETION_MARK);
+        let reads_mark = self.of_request.is_some() && era.rules.marked_topic.is_checked();
         let mark = reads_mark.then(|| exists(format!("{DELETE_TOPICS}/{}", self.topic).into()));
         Ok(Next::Ask([exists(topic_path(self.topic))].into_iter().chain(mark).collect()))
     }
@@ -227,8 +221,6 @@ impl CreateTopic {
 
 /// Rejects an invalid replica assignment for a new topic.
 fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> Result<(), OperatorError> {
-    /// Whether a new topic's partition numbers must be consecutive, as Kafka requires from 2.3.0 on (KAFKA-7864).
-    const CONSECUTIVE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 3, 0), true)];
     let refused = |message: &str| refuse(KafkaError::InvalidReplicaAssignment, message);
 
     let factors: BTreeSet<usize> = assignment.values().map(Vec::len).collect_set();
@@ -243,7 +235,7 @@ fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> 
         let replicas_by_partition = listed(lists, ", ");
         return refused(&format!("Duplicate replica assignment found: Map({replicas_by_partition})"));
     }
-    if era.release.look_up(CONSECUTIVE) == Some(&true) {
+    if era.rules.partition_numbers.must_be_consecutive() {
         // Check that the partition numbers are consecutive. Like Kafka, this only compares their sum with the sum of 0
         // to n - 1.
         let count = assignment.len() as i64;

@@ -3,7 +3,7 @@
 use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::BrokerConfig;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::messages::complete_create_topics::{CreatedTopic, NewTopic};
@@ -17,20 +17,13 @@ pub const MAX_PARTITIONS: usize = 20_000;
 /// do not exist, so the number of brokers does not bound it.
 const MAX_REPLICAS: usize = 100;
 
-/// Whether -1 selects the default number of partitions or replicas, as it does from 2.4 on (KIP-464).
-const HAS_DEFAULTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 4, 0), true)];
-
-/// The error for a topic setting whose value is null.
-const NULL_SETTING: &[(Release, KafkaError)] =
-    &[(Release::FIRST, KafkaError::InvalidRequest), (Release::new(3, 3, 0), KafkaError::InvalidConfig)];
-
 /// Rejects a topic that has a setting whose value is null.
 pub(crate) fn check_null_settings(topic: &NewTopic, era: &Era) -> Result<(), OperatorError> {
     if topic.null_settings.is_empty() {
         return Ok(());
     }
-    let error = era.release.look_up(NULL_SETTING).expect("the table has an entry for the first release");
-    refuse(*error, format!("Null value not supported for topic configs: {}", topic.null_settings.join(",")))
+    let error = era.rules.invalid_config_error.error();
+    refuse(error, format!("Null value not supported for topic configs: {}", topic.null_settings.join(",")))
 }
 
 /// Rejects a topic that has both counts and an assignment.
@@ -69,7 +62,7 @@ pub(crate) fn placement(
 ) -> Result<Placement, OperatorError> {
     let NewTopic { mut partitions, mut replication_factor, ref assignment, .. } = *topic;
     if assignment.is_empty() {
-        let has_defaults = era.release.look_up(HAS_DEFAULTS) == Some(&true);
+        let has_defaults = era.rules.default_counts.has_defaults();
         if has_defaults && partitions == -1 {
             partitions = config.num_partitions;
         }

@@ -38,17 +38,13 @@ enum Stage {
     Create,
 }
 
-/// Whether the reassignment tool rejects empty replica lists and unregistered brokers, as it does from 0.11 on
-/// (KAFKA-5161).
-const ASKS_FOR_BROKERS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
-
 impl ReassignPartitions {
     pub fn new(targets: BTreeMap<TopicPartition, Vec<BrokerId>>) -> ReassignPartitions {
         ReassignPartitions { targets: Arc::new(targets), stage: Stage::Begin }
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
-        let asks_for_brokers = era.release.look_up(ASKS_FOR_BROKERS) == Some(&true);
+        let asks_for_brokers = era.rules.reassignment_checks.checks_brokers();
         match &mut self.stage {
             Stage::Begin => {
                 self.validate(asks_for_brokers, era)?;

@@ -16,7 +16,7 @@ use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
 use crate::common::znode::broker_entity;
 use crate::config::{InvalidTopicConfig, TieredStorage, validate_throttle_rates};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
@@ -212,17 +212,14 @@ impl AlterTopicConfig {
 
 /// Returns the error with which a broker rejects an invalid value in a request (`ZkAdminManager.alterConfigs`).
 fn invalid_value(topic: Topic, message: &str, era: &Era) -> OperatorError {
-    const HAS_OWN_CODE: &[(Release, Release)] = &[(Release::new(3, 3, 0), Release::NEXT)];
-    let error =
-        if era.release.is_in(HAS_OWN_CODE) { KafkaError::InvalidConfig } else { KafkaError::InvalidRequest };
+    let error = era.rules.invalid_config_error.error();
     let resource = format!("ConfigResource(type=TOPIC, name='{topic}')");
     OperatorError::new(error, format!("Invalid config value for resource {resource}: {message}"))
 }
 
 /// Returns the error for a topic that does not exist. It has a specific error code from 2.7 on (KAFKA-10033).
 fn no_such_topic(topic: Topic, is_request: bool, era: &Era) -> OperatorError {
-    const HAS_CODE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 7, 0), true)];
-    if era.release.look_up(HAS_CODE) == Some(&true) {
+    if era.rules.altered_topic.is_looked_up_first() {
         let subject = if is_request { "The topic" } else { "Topic" };
         OperatorError::new(
             KafkaError::UnknownTopicOrPartition,

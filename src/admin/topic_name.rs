@@ -16,20 +16,12 @@ const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_
 /// The releases whose messages for an invalid name all begin with "Topic name is invalid".
 const HAS_COMMON_PREFIX: &[(Release, Release)] = &[(Release::new(3, 3, 2), Release::NEXT)];
 
-/// Whether CreateTopics rejects the name of the KRaft metadata log as a topic name. This applies both with ZooKeeper
-/// and with KRaft. Kafka does so only from 3.3.2 on (KAFKA-14358). The simulator starts at 3.3.1, its first release
-/// with KRaft, because it does not model a topic that shares its directory with the metadata log.
-const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 1), true)];
-
-/// The releases that treat a request for the reserved name as unauthorized.
-const RESERVES_BY_AUTHORIZATION: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 9, 0))];
-
 /// Rejects the name of a new topic if it is reserved.
 pub(crate) fn check_not_reserved(name: &str, era: &Era) -> Result<(), ApiError> {
-    if name != METADATA_TOPIC || era.release.look_up(RESERVES_METADATA_TOPIC) != Some(&true) {
+    if name != METADATA_TOPIC || !era.rules.metadata_topic_name.is_reserved() {
         return Ok(());
     }
-    Err(match era.release.is_in(RESERVES_BY_AUTHORIZATION) {
+    Err(match era.rules.metadata_topic_name.is_unauthorized() {
         true => ApiError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."),
         false => ApiError::new(
             KafkaError::InvalidRequest,

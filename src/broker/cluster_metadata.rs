@@ -15,7 +15,7 @@ use crate::admin::topic_name;
 use crate::collections::{Collect, SharedSort};
 use crate::command::Placement;
 use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
 use crate::log::meta_properties::CLUSTER_ID;
@@ -32,10 +32,6 @@ use crate::node::{Env, Purpose};
 use crate::security::{Access, Operation, ResourceType};
 use std::collections::BTreeMap;
 
-/// Whether the broker has an `AutoTopicCreationManager`, as it does from 2.8 on. Earlier brokers create a requested
-/// internal topic even if automatic creation is disabled, and validate a name only when they try to create the topic.
-const HAS_CREATION_MANAGER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 8, 0), true)];
-
 impl Broker {
     /// Handles a real client's Metadata request.
     pub(super) fn on_complete_metadata(
@@ -45,7 +41,7 @@ impl Broker {
         env: &mut Env<'_>,
     ) {
         let may_create = request.allow_auto_topic_creation && self.data.config.auto_create_topics;
-        let has_manager = self.data.era.release.look_up(HAS_CREATION_MANAGER) == Some(&true);
+        let creation = self.data.era.rules.internal_topic_creation;
         let (named, unknown_ids) = self.resolve_topic_ids(request);
         let mut metadata = self.data.metadata(&named, context.version);
         metadata.controller = self.controller_for_clients(env);
@@ -55,7 +51,7 @@ impl Broker {
         let mut missing = BTreeMap::new();
         for topic in metadata.topics.iter_mut().filter(|topic| topic.partitions.is_err()) {
             let internal = self.as_internal(topic.topic);
-            if may_create || (internal.is_some() && !has_manager) {
+            if may_create || (internal.is_some() && creation.is_unconditional()) {
                 match self.automatic_topic(internal) {
                     Some(new) => missing.extend([(topic.topic, new)]),
                     None if self.metadata_image().is_some() => {}
@@ -71,7 +67,7 @@ impl Broker {
             denied_ids: Vec::new(),
             denied_on_topics: BTreeMap::new(),
             denied_operations: 0,
-            illegal_name_error: match has_manager || may_create {
+            illegal_name_error: match creation.always_validates_name() || may_create {
                 true => KafkaError::InvalidTopic,
                 false => KafkaError::UnknownTopicOrPartition,
             },

@@ -16,7 +16,6 @@ use crate::config::{
     ConfigDescriber, StoredSettings, has_dynamic_broker_settings, needs_restart_in_simulation,
     validate_broker_values,
 };
-use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::describe_configs::{ConfigEntry, DescribeConfigsRequest, DescribeConfigsResponse};
@@ -29,9 +28,6 @@ use crate::messages::{Form, Request};
 use crate::metadata::fields::ConfigResourceType;
 use crate::node::{Env, ReplyTo};
 use std::sync::Arc;
-
-/// Whether DescribeConfigs returns an error for a topic that does not exist. Older releases return the defaults.
-const REPORTS_UNKNOWN_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 0, 0), true)];
 
 impl Broker {
     /// Lists the resources of the requested types, or of all types that version 1 of the API has.
@@ -202,7 +198,7 @@ impl DataPlane {
 
     fn check_described_topic(&self, topic: Topic) -> Result<(), OperatorError> {
         let is_unknown = self.replicas.metadata.partitions_of(topic).is_none();
-        if is_unknown && self.era.release.look_up(REPORTS_UNKNOWN_TOPIC) == Some(&true) {
+        if is_unknown && self.era.rules.described_topic.must_exist() {
             return refuse(
                 KafkaError::UnknownTopicOrPartition,
                 "This server does not host this topic-partition.",

@@ -11,7 +11,7 @@ use crate::ids::TopicPartition;
 use crate::log::batch::{BatchHeader, RecordSet, RejectedBy};
 use crate::log::compression::CompressionType;
 use crate::log::records::{CONTROL, TRANSACTIONAL};
-use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest, REQUIRES_TRANSACTIONAL_ID};
+use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest};
 
 impl DataPlane {
     /// Validates a Produce request. Returns the partitions whose records must not be appended, each with its error.
@@ -27,7 +27,7 @@ impl DataPlane {
         };
         if request.transactional_id.is_none()
             && partitions.clone().any(|(_, records)| is_transactional(records))
-            && self.era.release.is_in(REQUIRES_TRANSACTIONAL_ID)
+            && self.era.rules.missing_transactional_id.is_refused()
         {
             let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             return partitions.map(|(partition, _)| (*partition, code)).collect();

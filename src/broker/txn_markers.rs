@@ -11,7 +11,6 @@
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::collections::Collect;
-use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordSet;
@@ -154,9 +153,6 @@ impl DataPlane {
         end: (i64, bool),
         env: &mut Env<'_>,
     ) {
-        /// Whether the marker times out as the coordinator's other writes do, and not after `request.timeout.ms`.
-        const HAS_WRITE_TIMEOUT: &[(Release, bool)] =
-            &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
         self.groups.make_mut().close_batch(partition.partition);
         self.serve_shards(env);
         let appended = match self.groups.coordinates(partition.partition) {
@@ -167,7 +163,7 @@ impl DataPlane {
             Ok(offsets) => offsets,
             Err(error) => return self.on_offsets_marker_completed(id, Err(error), env),
         };
-        let timeout = match self.era.release.look_up(HAS_WRITE_TIMEOUT) == Some(&true) {
+        let timeout = match self.era.rules.offsets_marker_timeout.is_commit_timeout() {
             true => self.config.offsets_commit_timeout,
             false => self.config.request_timeout,
         };

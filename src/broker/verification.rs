@@ -28,7 +28,6 @@ use crate::broker::verified_sequences::VerifiedSequences;
 use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::coordinator::Requester;
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{CallId, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::TRANSACTIONAL;
@@ -51,10 +50,6 @@ const RETRY_BACKOFF: Micros = Micros::from_millis(20);
 const RETRY_FOR: Micros = Micros::from_millis(100);
 /// The first Produce version that supports TRANSACTION_ABORTABLE.
 const KNOWS_ABORTABLE: i16 = 11;
-
-/// Whether a partition leader treats a write as the start of a new transaction if its producer epoch differs from that
-/// of the producer's open transaction. Each entry applies from the given Kafka release on.
-const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// The partitions of a Produce or TxnOffsetCommit request that the broker has rejected, each with its error code.
 type Refused<E> = Vec<(TopicPartition, E)>;
@@ -249,7 +244,7 @@ impl DataPlane {
         let Some(replica) = self.replicas.partition(partition).filter(|replica| replica.is_leader()) else {
             return false;
         };
-        let by_epoch = self.era.release.look_up(BY_EPOCH) == Some(&true);
+        let by_epoch = self.era.rules.verified_epoch.is_compared();
         replica.log.open_epoch(producer.0).is_none_or(|open| by_epoch && open != producer.1)
     }
 

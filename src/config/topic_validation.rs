@@ -114,10 +114,9 @@ pub(crate) enum TieredStorage {
 impl TieredStorage {
     /// Returns how a broker treats such topics.
     pub fn of(config: &BrokerConfig, era: &Era) -> TieredStorage {
-        const CHECKS: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
         let is_enabled =
             config.given.get("remote.log.storage.system.enable").is_some_and(|it| parse_boolean(it));
-        if era.release.is_in(CHECKS) && !is_enabled {
+        if era.rules.disabled_tiered_storage.rejects_remote_storage() && !is_enabled {
             TieredStorage::Disabled
         } else {
             TieredStorage::Accepted

@@ -32,29 +32,6 @@ pub const VERSIONS: &[(Release, i16)] =
 /// The protocol type of a group of consumers.
 pub const PROTOCOL_TYPE: &str = "consumer";
 
-/// How a release orders topics and partitions in encoded subscriptions and assignments.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Order {
-    /// Encoded subscriptions and assignments list topics in the iteration order of Java's `HashMap`.
-    OfMaps,
-    /// The topics in an encoded subscription are sorted, so that equal subscriptions have equal bytes (KAFKA-12898).
-    /// Encoded assignments use the iteration order of Java's `HashMap`.
-    Sorted,
-    /// Encoded subscriptions are sorted. Encoded assignments list topics in the order in which they first appear in the
-    /// assignor's result.
-    AsNamed,
-}
-
-const ORDER: &[(Release, Order)] = &[
-    (Release::FIRST, Order::OfMaps),
-    (Release::new(2, 8, 1), Order::Sorted),
-    (Release::new(3, 0, 0), Order::AsNamed),
-];
-
-fn order(era: &Era) -> Order {
-    *era.release.look_up(ORDER).expect("the table has an entry for the first release")
-}
-
 /// Returns the newest version of the consumer protocol that a release writes.
 pub fn newest_version(era: &Era) -> i16 {
     *era.release.look_up(VERSIONS).expect("the table has an entry for the first release")
@@ -65,7 +42,8 @@ pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
     let version = newest_version(era);
     let mut topics = subscription.topics.clone();
     let mut owned = subscription.owned.clone();
-    if order(era) != Order::OfMaps {
+    let is_sorted = era.rules.subscription_order.sorts_subscription();
+    if is_sorted {
         topics.sort_unstable();
         owned.sort_unstable();
     }
@@ -76,7 +54,7 @@ pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
     }
     writer.nullable_bytes(subscription.user_data.as_ref());
     if version >= 1 {
-        let by_topic = if order(era) == Order::OfMaps { by_map(&owned, era) } else { as_named(&owned) };
+        let by_topic = if is_sorted { as_named(&owned) } else { by_map(&owned, era) };
         write_partitions(&mut writer, &by_topic);
     }
     if version >= 2 {
@@ -139,7 +117,8 @@ fn read_subscription_with(bytes: &Bytes, era: &Era, look_up: LookUp) -> Result<S
 /// Encodes an assignment in protocol version `version`, in the format of the group leader's Kafka release.
 pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) -> Bytes {
     let mut writer = Writer::versioned(version);
-    let by_topic = if order(era) == Order::AsNamed { as_named(partitions) } else { by_map(partitions, era) };
+    let keeps_order = era.rules.subscription_order.keeps_assignment_order();
+    let by_topic = if keeps_order { as_named(partitions) } else { by_map(partitions, era) };
     write_partitions(&mut writer, &by_topic);
     writer.nullable_bytes(None);
     writer.finish()

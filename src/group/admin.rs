@@ -18,7 +18,6 @@ use super::shards::Kind;
 use crate::collections::Collect;
 use crate::consumer::protocol::PROTOCOL_TYPE;
 use crate::coordinator::LoadState;
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
 use crate::messages::delete_groups::DeleteGroupsResponse;
@@ -31,9 +30,6 @@ use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::loading_group::Asks;
 use bytes::Bytes;
 use std::collections::BTreeSet;
-
-/// For each range of Kafka releases: whether the state filter of ListGroups is case-insensitive.
-const FILTER_IGNORES_CASE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 8, 0), true)];
 
 impl GroupCoordinator {
     pub(super) fn check_loaded(&self, name: &str) -> Result<(), ErrorCode> {
@@ -94,7 +90,7 @@ impl GroupCoordinator {
         if is_loading && self.is_new() {
             return ListGroupsResponse { error, groups: Vec::new() };
         }
-        let ignores_case = self.era.release.look_up(FILTER_IGNORES_CASE) == Some(&true);
+        let ignores_case = self.era.rules.state_filter.ignores_case();
         let normalized =
             |state: &str| if ignores_case { state.to_ascii_lowercase() } else { state.to_owned() };
         let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect_set();

@@ -32,7 +32,7 @@ use super::shard_loading::Uncommitted;
 use super::{Name, partition_for};
 use crate::collections::Collect;
 use crate::coordinator::{Load, LoadState, LoadSummary, NEXT_STEP};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
@@ -43,9 +43,6 @@ use crate::note::{GroupNote, Note};
 use crate::time::{Time, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// Whether a release skips records of an unknown type while loading (KIP-915).
-const SKIPS_UNKNOWN_RECORDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 4, 1), true)];
 
 pub use crate::coordinator::{End, Reading};
 
@@ -108,7 +105,7 @@ impl Loaded {
                     self.removed.remove(&group);
                     self.groups.insert(group, GroupMetadataValue::read(&value)?);
                 }
-                (Key::Unknown { .. }, _) if era.release.look_up(SKIPS_UNKNOWN_RECORDS) == Some(&true) => {}
+                (Key::Unknown { .. }, _) if era.rules.unknown_records.are_skipped() => {}
                 (Key::Unknown { .. }, _) => return Err(Malformed),
             }
         }

@@ -21,7 +21,7 @@ use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use super::shards::Change;
 use crate::coordinator::{Write, fits_string_field};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::error_codes::{ErrorCodes, ErrorField};
@@ -36,9 +36,6 @@ use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
-
-/// Whether each offset commit record has its own expiration timestamp (removed by KIP-211).
-const HAS_EXPIRE_TIMESTAMP: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 1, 0), false)];
 
 /// An OffsetCommit or TxnOffsetCommit request that the coordinator has validated.
 #[derive(Clone, Debug)]
@@ -179,8 +176,8 @@ impl GroupCoordinator {
         retention: Option<Micros>,
         now: Timestamp,
     ) -> OffsetAndMetadata {
-        let expires =
-            retention.or_else(|| has_expire_timestamp(&self.era).then_some(self.config.offsets_retention));
+        let is_stored = self.era.rules.expire_timestamp.is_stored();
+        let expires = retention.or_else(|| is_stored.then_some(self.config.offsets_retention));
         OffsetAndMetadata {
             offset: partition.offset,
             leader_epoch: partition.leader_epoch,
@@ -367,10 +364,6 @@ fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> Committ
             metadata: known.committed.metadata.clone(),
         },
     }
-}
-
-fn has_expire_timestamp(era: &Era) -> bool {
-    era.release.look_up(HAS_EXPIRE_TIMESTAMP) == Some(&true)
 }
 
 /// Maps the error of appending an offset commit to the error that the client receives, up to Kafka 3.9.

@@ -137,18 +137,6 @@ impl LogRules {
     }
 }
 
-/// The Kafka releases in which the log cleaner considers adding an index entry after every batch that it copies to a
-/// cleaned segment. In other releases it does so only once for each buffer of batches that it reads.
-const INDEXES_EACH_BATCH: &[(Release, Release)] =
-    &[(Release::new(3, 9, 1), Release::new(4, 0, 0)), (Release::new(4, 0, 1), Release::NEXT)];
-
-/// The Kafka releases in which a leader's time index entry points to the exact record that has the largest timestamp.
-/// In later releases the entry points to the last offset of that record's batch.
-const INDEXES_EXACT_RECORD: &[(Release, Release)] = &[(Release::FIRST, Release::new(3, 8, 0))];
-
-/// The Kafka releases that load the indexes of a segment on first use, and not at start-up (KAFKA-7283).
-const LOADS_INDEXES_LAZILY: &[(Release, Release)] = &[(Release::new(2, 3, 0), Release::NEXT)];
-
 /// The settings that make retention and compaction behave as they do in a particular Kafka release. They also cover
 /// which index entries the log cleaner and the leader write.
 #[derive(Copy, Clone, Debug)]
@@ -181,9 +169,9 @@ impl LifecycleRules {
             cleaned_transactions: era.rules.cleaned_transactions,
             cleaned_aborts: era.rules.cleaned_aborts,
             marker_key: era.rules.marker_key,
-            indexes_each_batch: era.release.is_in(INDEXES_EACH_BATCH),
-            indexes_exact_record: era.release.is_in(INDEXES_EXACT_RECORD),
-            loads_indexes_lazily: era.release.is_in(LOADS_INDEXES_LAZILY),
+            indexes_each_batch: era.rules.cleaner_index.indexes_each_batch(),
+            indexes_exact_record: era.rules.time_index_entry.is_exact(),
+            loads_indexes_lazily: era.rules.index_loading.is_lazy(),
         }
     }
 }

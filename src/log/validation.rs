@@ -16,16 +16,9 @@ use super::compression::CompressionType;
 use super::message_set;
 use super::partition_log::{LogError, PartitionLog};
 use super::records::{self, COMPRESSION, CONTROL, LOG_APPEND_TIME, Record};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::time::{Micros, Timestamp};
-
-/// The releases in which a `CreateTime` topic accepts a batch that has the timestamp type `LogAppendTime`.
-const ACCEPTS_LOG_APPEND_TIME: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
-/// The releases that reject every compressed batch whose records lack consecutive offsets.
-const REJECTS_OFFSET_GAPS: &[(Release, Release)] = &[(Release::new(2, 4, 0), Release::new(2, 5, 1))];
-/// The releases that fail to correct such a batch if it keeps its codec, because they have skipped its keys and values.
-const FAILS_ON_OFFSET_GAPS: &[(Release, Release)] = &[(Release::new(2, 5, 1), Release::NEXT)];
 
 /// Why a leader rejects the records of a Produce request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -170,7 +163,7 @@ impl PartitionLog {
             }
         }
         let accepts_log_append_time =
-            is_irregular && !self.config.log_append_time && era.release.is_in(ACCEPTS_LOG_APPEND_TIME);
+            is_irregular && !self.config.log_append_time && era.rules.client_append_time.is_accepted();
         let requirements = RecordRequirements { accepts_log_append_time, ..self.requirements(wall) };
         requirements.check(&set).map_err(|invalid| {
             let error = match invalid {
@@ -180,20 +173,19 @@ impl PartitionLog {
             Rejection { error, unmet: Some(requirements) }
         })?;
         match set {
-            RecordSet::Batch(batch) if is_irregular => Ok(self.correct(batch, era.release)?.into()),
+            RecordSet::Batch(batch) if is_irregular => Ok(self.correct(batch, era)?.into()),
             set => Ok(set),
         }
     }
 
     /// Returns the batch to append for one that has the timestamp type `LogAppendTime`, or whose records were
     /// renumbered.
-    fn correct(&self, batch: RecordBatch, release: Release) -> Result<RecordBatch, KafkaError> {
+    fn correct(&self, batch: RecordBatch, era: &Era) -> Result<RecordBatch, KafkaError> {
         let keeps_codec = self.other_compression(&batch.header).is_none();
-        if batch.is_renumbered() && release.is_in(REJECTS_OFFSET_GAPS) {
-            return Err(KafkaError::InvalidRecord);
-        }
-        if batch.is_renumbered() && keeps_codec && release.is_in(FAILS_ON_OFFSET_GAPS) {
-            return Err(KafkaError::UnknownServerError);
+        if batch.is_renumbered()
+            && let Some(error) = era.rules.offset_gaps.error(keeps_codec)
+        {
+            return Err(error);
         }
         let header = BatchHeader { attributes: batch.header.attributes & !LOG_APPEND_TIME, ..batch.header };
         if keeps_codec || header == batch.header {

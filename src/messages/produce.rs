@@ -46,10 +46,6 @@ pub const CARRIES_V2: i16 = 3;
 /// The first version of Produce whose records may be compressed with zstd (KIP-110).
 pub const CARRIES_ZSTD: i16 = 7;
 
-/// The releases that refuse a whole request which has a transactional batch but no transactional id. Earlier ones only
-/// ask the authorizer.
-pub(crate) const REQUIRES_TRANSACTIONAL_ID: &[(Release, Release)] = &[(Release::new(2, 1, 1), Release::NEXT)];
-
 /// `acks`: which replicas must have a record before the producer gets its response.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Acks {

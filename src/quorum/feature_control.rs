@@ -12,7 +12,7 @@ use super::configuration_control::{MIN_ISR, record};
 use super::topic_control::{Outcome, decide};
 use crate::collections::SharedSort;
 use crate::command::{OperatorError, refuse};
-use crate::era::{Release, ReleaseRange};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::messages::complete_update_features::{
     CompleteUpdateFeaturesRequest, CompleteUpdateFeaturesResponse,
@@ -30,10 +30,6 @@ use crate::node::Env;
 use crate::raft::client::RaftClient;
 use std::sync::Arc;
 
-/// The Kafka releases that write a ZkMigrationStateRecord when they bootstrap a new cluster. That record states that no
-/// migration from ZooKeeper takes place.
-const WRITES_MIGRATION_STATE: &[ReleaseRange] = &[(Release::new(3, 5, 0), Release::new(4, 0, 0))];
-
 fn level(name: &Arc<str>, feature_level: i16) -> MetadataRecord {
     FeatureLevelRecord { name: Arc::clone(name), feature_level }.into()
 }
@@ -44,8 +40,8 @@ fn min_insync_replicas(value: usize) -> MetadataRecord {
 }
 
 /// Returns the bootstrap records of a new cluster that was formatted with these feature levels.
-pub(super) fn bootstrap_records(release: Release, formatted: &Levels, min_isr: usize) -> Vec<MetadataRecord> {
-    let levels = features::of_new_cluster(release, formatted);
+pub(super) fn bootstrap_records(era: &Era, formatted: &Levels, min_isr: usize) -> Vec<MetadataRecord> {
+    let levels = features::of_new_cluster(era.release, formatted);
     let number = levels.get(MetadataVersion::FEATURE_NAME).copied();
     let Some(version) = number.and_then(MetadataVersion::from_feature_level) else { return Vec::new() };
     let mut records: Vec<MetadataRecord> = Vec::new();
@@ -60,7 +56,7 @@ pub(super) fn bootstrap_records(release: Release, formatted: &Levels, min_isr: u
     if levels.contains_key(ELR_FEATURE) {
         records.push(min_insync_replicas(min_isr));
     }
-    if version.is_migration_supported() && release.is_in(WRITES_MIGRATION_STATE) {
+    if version.is_migration_supported() && era.rules.migration_record.is_written() {
         records.push(ZkMigrationStateRecord { zk_migration_state: 0 }.into());
     }
     if in_transaction {
@@ -86,10 +82,11 @@ impl QuorumController {
         raft: &mut RaftClient,
         env: &mut Env<'_>,
     ) -> ControllerResult {
-        const IS_ATOMIC: &[ReleaseRange] = &[(Release::new(4, 0, 0), Release::NEXT)];
         let errors = request.updates.iter().map(|update| self.new_level(update, true, raft, env).err());
         let mut errors = Vec::from_iter(errors);
-        if let Some(first) = errors.iter().flatten().next().filter(|_| self.era.release.is_in(IS_ATOMIC)) {
+        if self.era.rules.feature_updates.is_atomic()
+            && let Some(first) = errors.iter().flatten().next()
+        {
             let message = "The update failed for all features since the following feature had an error:";
             let outcome = refuse(first.error, format!("{message} {}", first.message));
             return ControllerResult {

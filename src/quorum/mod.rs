@@ -312,7 +312,7 @@ impl QuorumController {
         env.note(|| Note::Quorum(QuorumNote::BecameController { epoch }));
         if self.state.features.is_empty() {
             let min_isr = self.config.topic_defaults.min_insync_replicas;
-            let records = bootstrap_records(self.era.release, &raft.config().features, min_isr);
+            let records = bootstrap_records(&self.era, &raft.config().features, min_isr);
             if !self.write(records, raft, env) {
                 return;
             }

@@ -12,7 +12,6 @@ use crate::common::acl::Operation::{
     Read, Write,
 };
 use crate::common::acl::ResourceType::{Group, TransactionalId};
-use crate::era::{Release, ReleaseRange};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordSet;
@@ -30,21 +29,6 @@ use crate::messages::produce::ProduceRequest;
 use crate::messages::{Request, Response};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-const fn since(major: u8, minor: u8) -> [ReleaseRange; 1] {
-    [(Release::new(major, minor, 0), Release::NEXT)]
-}
-
-/// The releases in which Describe on a group, instead of Read, allows OffsetFetch (KIP-163).
-const DESCRIBES_OFFSETS: [ReleaseRange; 1] = since(1, 0);
-/// The releases in which Create on a topic allows its creation (KIP-277).
-const CREATES_BY_TOPIC: [ReleaseRange; 1] = since(2, 0);
-/// The releases in which ListGroups needs no permission on the cluster (KIP-231).
-const LISTS_OWN_GROUPS: [ReleaseRange; 1] = since(2, 1);
-/// The releases in which Describe on a topic allows OffsetsForLeaderEpoch (KIP-320).
-const TELLS_EPOCHS: [ReleaseRange; 1] = since(2, 1);
-/// The releases in which Alter on the cluster allows WriteTxnMarkers (KIP-1037).
-const ABORTS_WITH_ALTER: [ReleaseRange; 1] = since(3, 8);
 
 /// The topics as the node that checks a request knows them.
 pub(crate) trait KnownTopics {
@@ -88,13 +72,15 @@ pub(crate) fn screen(
 fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), ErrorCode> {
     let group = |operation, group: &str| access.check(operation, Group, group);
     let transaction = |operation, id: &str| access.check(operation, TransactionalId, id);
-    let is_in = |releases: [ReleaseRange; 1]| access.era.release.is_in(&releases);
+    let rules = &access.era.rules;
     let subscription = |topics: &Option<Vec<Arc<str>>>| {
         topics.iter().flatten().try_for_each(|topic| access.on_topic(Describe, topic))
     };
     match request {
         Request::Produce(it) => check_producer(it, access),
-        Request::OffsetsForLeaderEpoch(_) if !is_in(TELLS_EPOCHS) => access.on_cluster(ClusterAction),
+        Request::OffsetsForLeaderEpoch(_) if rules.epoch_query_acl.needs_cluster_action() => {
+            access.on_cluster(ClusterAction)
+        }
         Request::FindCoordinator(it) => match it.key_type {
             CoordinatorType::Group => group(Describe, &it.key),
             CoordinatorType::Transaction => transaction(Describe, &it.key),
@@ -106,11 +92,15 @@ fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), E
         Request::Heartbeat(it) => group(Read, &it.group),
         Request::LeaveGroup(it) => group(Read, &it.group),
         Request::OffsetCommit(it) => group(Read, &it.group),
-        Request::OffsetFetch(it) => group(if is_in(DESCRIBES_OFFSETS) { Describe } else { Read }, &it.group),
+        Request::OffsetFetch(it) => {
+            group(if rules.offset_fetch_acl.accepts_describe() { Describe } else { Read }, &it.group)
+        }
         Request::ConsumerGroupHeartbeat(it) => group(Read, &it.group).and_then(|()| subscription(&it.topics)),
         Request::DescribeGroups(it) => group(Describe, &it.group),
         Request::ConsumerGroupDescribe(it) => group(Describe, &it.group),
-        Request::ListGroups(_) if !is_in(LISTS_OWN_GROUPS) => access.on_cluster(Describe),
+        Request::ListGroups(_) if rules.list_groups_acl.needs_cluster_permission() => {
+            access.on_cluster(Describe)
+        }
         Request::DeleteGroups(it) => group(Delete, &it.group),
         Request::OffsetDelete(it) => group(Delete, &it.group),
         Request::DescribeGroupConfigs(it) => group(DescribeConfigs, &it.group),
@@ -145,7 +135,11 @@ fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), E
         }
         Request::EndTxn(it) => transaction(Write, &it.transactional_id),
         Request::DescribeTransactions(it) => transaction(Describe, &it.transactional_id),
-        Request::WriteTxnMarkers(_) if is_in(ABORTS_WITH_ALTER) && access.allows_on_cluster(Alter) => Ok(()),
+        Request::WriteTxnMarkers(_)
+            if rules.marker_acl.accepts_alter() && access.allows_on_cluster(Alter) =>
+        {
+            Ok(())
+        }
 
         Request::AlterConfigs(it) => check_configs(AlterConfigs, it.resource, access),
         Request::CompleteIncrementalAlterConfigs(it) => check_configs(AlterConfigs, it.resource, access),
@@ -351,7 +345,7 @@ fn withhold(request: &mut Request, access: &Access, topics: &dyn KnownTopics) ->
 }
 
 fn check_creation(topic: Topic, access: &Access) -> Result<(), ErrorCode> {
-    match access.era.release.is_in(&CREATES_BY_TOPIC) && !access.allows_on_cluster(Create) {
+    match access.era.rules.creation_acl.accepts_topic_permission() && !access.allows_on_cluster(Create) {
         true => access.on_topic(Create, topic.name()),
         false => access.on_cluster(Create),
     }

@@ -18,7 +18,7 @@ use crate::coordinator::{
     LoadState, OwnedPartitions, Requester, RevisedMap, Revisions, Store, WriteQueue, is_valid_id,
     partition_for,
 };
-use crate::era::{Era, Release, ReleaseRange};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
 use crate::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -29,10 +29,6 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Time, Timers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// The releases in which the coordinator's cache keeps the start time of the last transaction after InitProducerId,
-/// although the log record has none (`completeTransitionTo`). DescribeTransactions and ListTransactions use that time.
-const KEEPS_START: &[ReleaseRange] = &[(Release::FIRST, Release::new(4, 1, 0))];
 
 /// A transactional id, as a shared string that is cheap to clone.
 pub(super) type Name = Arc<str>;
@@ -275,7 +271,7 @@ impl TransactionCoordinator {
                     return env.note(|| Note::Transaction(id, TransactionNote::Blocked));
                 }
                 let keeps_start =
-                    next.state == TransactionState::Empty && self.era.release.is_in(KEEPS_START);
+                    next.state == TransactionState::Empty && self.era.rules.last_start_time.is_kept();
                 metadata.now = if keeps_start { TransitMetadata { start: last, ..next } } else { next };
                 self.on_changed(&id, epoch, response, env);
             }

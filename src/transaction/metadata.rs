@@ -5,7 +5,7 @@
 //! clock.
 
 use super::records::{TransactionLogValue, TransactionState};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
@@ -18,10 +18,6 @@ pub const NO_EPOCH: i16 = -1;
 /// The highest producer epoch that the coordinator gives to a producer, 32766. Epoch 32767 is reserved for fencing that
 /// producer.
 const LAST_EPOCH: i16 = i16::MAX - 1;
-
-/// For each range of Kafka releases: whether `__transaction_state` records store the previous and the next producer id
-/// of a transactional id (KAFKA-20310). The producer id changes when its epoch reaches the maximum.
-const WRITES_ADJACENT_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
 
 /// The state of a transactional id (`TxnTransitMetadata`). All fields but `last_epoch` are stored in the transaction
 /// log.
@@ -88,7 +84,7 @@ pub enum Ended {
 impl TransitMetadata {
     /// Returns the transaction log record for this state, in a cluster with the given `transaction.version`.
     pub fn to_record(&self, era: &Era, transaction_version: i16) -> TransactionLogValue {
-        let names = era.release.look_up(WRITES_ADJACENT_IDS) == Some(&true) && transaction_version > 0;
+        let names = era.rules.adjacent_producer_ids.are_stored() && transaction_version > 0;
         TransactionLogValue {
             producer: self.producer,
             timeout: self.timeout,

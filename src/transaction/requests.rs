@@ -16,7 +16,6 @@ use super::records::TransactionState;
 use crate::collections::Collect;
 use crate::coordinator::LoadState;
 use crate::coordinator::Requester;
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
@@ -42,10 +41,6 @@ const INIT_FENCED_SINCE: i16 = 4;
 const OTHERS_FENCED_SINCE: i16 = 2;
 /// The first version of AddPartitionsToTxn that supports TRANSACTION_ABORTABLE.
 const ABORTABLE_SINCE: i16 = 5;
-
-/// Whether the coordinator checks for a pending state transition before it checks the producer id and epoch, when a
-/// request adds partitions to a transaction. Each value applies from the given Kafka release on.
-const CHECKS_PENDING_FIRST: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// The partitions that an AddPartitionsToTxn or AddOffsetsToTxn request adds to a transaction. Also identifies the
 /// request type, so that the coordinator sends the matching response.
@@ -221,7 +216,7 @@ impl TransactionCoordinator {
         adds: Adds,
         env: &mut Env<'_>,
     ) {
-        let pending_first = self.era.release.look_up(CHECKS_PENDING_FIRST) == Some(&true);
+        let pending_first = self.era.rules.pending_transition.is_checked_first();
         let next = self.epoch_for(id).and_then(|epoch| {
             let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
             let next = metadata.add(producer, partitions, client_version, env.wall, pending_first)?;

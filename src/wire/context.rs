@@ -1,7 +1,7 @@
 //! The context for translating a request: the receiving broker, the request header, and the state that all connections
 //! to the cluster share.
 
-use crate::era::Release;
+use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, NodeId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -45,7 +45,7 @@ pub(crate) struct Cluster {
 #[derive(Clone, Debug)]
 pub(crate) struct Origin {
     pub broker: BrokerId,
-    pub release: Release,
+    pub era: Arc<Era>,
     pub version: i16,
     pub client_id: Arc<str>,
 }
@@ -56,6 +56,8 @@ pub(crate) struct Context<'a> {
     pub broker: BrokerId,
     /// The Kafka release of that broker.
     pub release: Release,
+    /// That release with the rules of the broker, which a scenario may have overridden.
+    pub era: Arc<Era>,
     /// The API version of the request.
     pub version: i16,
     pub client_id: Arc<str>,
@@ -64,8 +66,8 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     pub fn new(origin: Origin, cluster: &mut Cluster) -> Context<'_> {
-        let Origin { broker, release, version, client_id } = origin;
-        Context { broker, release, version, client_id, cluster }
+        let Origin { broker, era, version, client_id } = origin;
+        Context { broker, release: era.release, era, version, client_id, cluster }
     }
 
     /// Returns the topic with this name, whether or not it exists.

@@ -1,6 +1,6 @@
 //! The crate's entry point: from a request frame to requests, and from their responses to a response frame.
 
-use crate::era::Release;
+use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId};
 use crate::messages::api_versions::ApiVersionsRequest;
@@ -92,11 +92,12 @@ impl Translator {
         self.cluster.is_memory_full = is_full;
     }
 
-    /// Decodes a request frame, without its size, that a client has sent to `broker`, which runs `release`.
+    /// Decodes a request frame, without its size, that a client has sent to `broker`, which runs `era`.
     ///
     /// # Errors
     /// If the frame is malformed, exceeds a limit, or has an API or version that the broker does not offer.
-    pub fn decode(&mut self, broker: BrokerId, release: Release, frame: Bytes) -> Result<Call, Refusal> {
+    pub fn decode(&mut self, broker: BrokerId, era: &Era, frame: Bytes) -> Result<Call, Refusal> {
+        let release = era.release;
         let mut reader = Reader::new(frame);
         let Header { key, version, correlation_id, client_id } = reader
             .header()
@@ -106,7 +107,7 @@ impl Translator {
         let (api, offered) = offered.ok_or_else(|| unsupported::api(key, release))?;
         self.cluster.warning = None;
         let [request, schema] = schema::of(key).expect("every offered API has a schema");
-        let mut origin = Origin { broker, release, version, client_id: client_id.clone() };
+        let mut origin = Origin { broker, era: Arc::new(era.clone()), version, client_id: client_id.clone() };
         let Translation { mut requests, respond } =
             if offered.contains(&version) && version >= api.oldest_translated {
                 let body = reader.body(request, version)?;

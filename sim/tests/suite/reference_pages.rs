@@ -55,6 +55,8 @@ fn rules_page(subject: Subject) -> Option<String> {
         Subject::Coordinators => "group-coordinator",
         Subject::Transactions => "transactions",
         Subject::ShareGroups => "share-groups",
+        Subject::Administering => "admin",
+        Subject::RealClients => "real-clients",
         Subject::Planted => return None,
     };
     Some(format!("rules-{name}.md"))

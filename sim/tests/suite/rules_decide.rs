@@ -6,7 +6,7 @@
 
 use crate::{hints, json_files, pages};
 use kafka::era::Era;
-use kafka::rules::{RuleInfo, Rules, quorum};
+use kafka::rules::{RuleInfo, Rules, Subject, is_minor, quorum};
 use std::fmt;
 use std::path::Path;
 use std::sync::{LazyLock, OnceLock};
@@ -32,6 +32,15 @@ const IN_WHAT_IF: &str =
 
 const PREVENTS_A_FLAW: &str =
     "no release has it: `why.rs` checks that it prevents the known flaw of this name";
+
+const OF_ADMIN_REQUESTS: &str =
+    "the values differ only for admin requests that are invalid or unusual, which the stories do not send";
+
+const OF_PERMISSIONS: &str = "no story has a client with only the permission in which the values differ";
+
+const OF_FILES: &str = "the values differ in the contents of a file, which are not part of a run's hash";
+
+const IN_NO_STORY: &str = "no story is known to depend on it; the rule's own test shows each value";
 
 const TOLD_ALONE: &str = "the error that an application receives does not change the run; transactions/transaction-timeout \
      shows it, and the producer has table tests";
@@ -358,6 +367,43 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         "committed offsets below the log start are reused, which the checkers' recomputation in \
              tests treats as an error",
     ),
+    ("described-topic", &["defaults", "unknown-topic"], OF_ADMIN_REQUESTS),
+    ("list-operations", &["keep-repeats", "skip-repeats"], OF_ADMIN_REQUESTS),
+    ("invalid-config-error", &["invalid-request", "invalid-config"], OF_ADMIN_REQUESTS),
+    ("altered-topic", &["unknown-error", "unknown-topic"], OF_ADMIN_REQUESTS),
+    ("metadata-topic-name", &["allowed", "unauthorized", "invalid-request"], OF_ADMIN_REQUESTS),
+    ("default-counts", &["invalid", "broker-defaults"], OF_ADMIN_REQUESTS),
+    ("add-partitions-errors", &["unspecific", "specific"], OF_ADMIN_REQUESTS),
+    ("marked-topic", &["unchecked", "refused"], OF_ADMIN_REQUESTS),
+    ("creation-checks", &["settings-first", "replicas-first"], OF_ADMIN_REQUESTS),
+    ("partition-numbers", &["any", "consecutive"], OF_ADMIN_REQUESTS),
+    ("disabled-tiered-storage", &["accepted", "rejected"], OF_ADMIN_REQUESTS),
+    ("disabled-deletion", &["times-out", "rejected"], OF_ADMIN_REQUESTS),
+    ("feature-updates", &["separate", "atomic"], OF_ADMIN_REQUESTS),
+    ("state-filter", &["exact", "any-case"], OF_ADMIN_REQUESTS),
+    ("creation-acl", &["cluster", "cluster-or-topic"], OF_PERMISSIONS),
+    ("epoch-query-acl", &["cluster-action", "describe-topic"], OF_PERMISSIONS),
+    ("list-groups-acl", &["cluster", "own-groups"], OF_PERMISSIONS),
+    ("marker-acl", &["cluster-action", "alter"], OF_PERMISSIONS),
+    ("offset-fetch-acl", &["read", "describe"], OF_PERMISSIONS),
+    ("cleaner-index", &["per-buffer", "per-batch"], OF_FILES),
+    ("time-index-entry", &["exact-record", "last-offset"], OF_FILES),
+    ("snapshot-order", &["scala-2-12", "scala-2-13", "java"], OF_FILES),
+    ("deletion-checkpoint", &["later", "at-once"], OF_FILES),
+    ("clean-shutdown-epoch", &["omitted"], OF_FILES),
+    ("index-loading", &["at-startup", "on-first-use"], IN_NO_STORY),
+    ("zstd-fetch", &["refused", "served"], IN_NO_STORY),
+    ("invalid-timestamp", &["without-log-start"], IN_NO_STORY),
+    ("assignor-tie", &["scala-2-12", "scala-2-13", "java"], IN_NO_STORY),
+    ("topic-grouping", &["put", "compute-if-absent"], IN_NO_STORY),
+    ("subscription-order", &["hash-maps", "sorted", "as-assigned"], IN_NO_STORY),
+    ("unknown-records", &["fails", "skipped"], IN_NO_STORY),
+    ("transaction-log-order", &["scala-2-12", "scala-2-13", "java"], IN_NO_STORY),
+    ("offsets-marker-timeout", &["request-timeout", "commit-timeout"], IN_NO_STORY),
+    ("verified-epoch", &["ignored", "compared"], IN_NO_STORY),
+    ("last-start-time", &["kept", "cleared"], IN_NO_STORY),
+    ("adjacent-producer-ids", &["omitted", "stored"], IN_NO_STORY),
+    ("pending-transition", &["checked-last", "checked-first"], IN_NO_STORY),
 ];
 
 /// A scenario of the repository.
@@ -424,7 +470,7 @@ impl fmt::Display for Candidate {
 /// Returns the values of `rule` that are no exceptions, and on which none of the `scenarios` depends.
 fn without_effect(rule: &RuleInfo, mut scenarios: Vec<&Candidate>) -> Vec<String> {
     let mut never = Vec::new();
-    for value in rule.values.iter().filter(|value| !is_exception(rule.name, value.name)) {
+    for value in rule.values.iter().filter(|value| !is_exception(rule, value.name)) {
         let search = format!("rule {}={}", rule.name, value.name);
         let depends = |scenario: &&Candidate| scenario.depends_on(rule, value.name);
         match hints::find_one(&search, scenarios.iter().copied(), depends) {
@@ -436,18 +482,22 @@ fn without_effect(rule: &RuleInfo, mut scenarios: Vec<&Candidate>) -> Vec<String
     never
 }
 
-fn is_exception(rule: &str, value: &str) -> bool {
-    EXCEPTIONS.iter().any(|(known, values, _)| *known == rule && values.contains(&value))
+fn is_exception(rule: &RuleInfo, value: &str) -> bool {
+    // A scenario has only simulated clients.
+    rule.subject == Subject::RealClients
+        || EXCEPTIONS.iter().any(|(known, values, _)| *known == rule.name && values.contains(&value))
 }
 
 #[test]
 fn every_rule_value_decides_a_scenario() {
     let mut never = Vec::new();
     // Skip the rules that have their own tests. The rule `planted` adds deliberate bugs that no Kafka release has, and
-    // is tested in `planted.rs`. The rules of the KRaft quorum are also tested separately.
+    // is tested in `planted.rs`. The rules of the KRaft quorum are also tested separately, except for the minor ones,
+    // which no scenario names.
     let left_out =
         [vec!["planted", "planted-in-groups", "planted-in-share-groups"], quorum::names()].concat();
-    let rules = Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name));
+    let rules =
+        Rules::list().into_iter().filter(|rule| !left_out.contains(&rule.name) || is_minor(rule.name));
     for rule in rules {
         let (mentioning, others): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|one| one.mentions(&rule));
         never.extend(without_effect(&rule, [mentioning, others].concat()));
@@ -466,7 +516,7 @@ fn every_quorum_rule_value_decides_a_scenario_that_names_it() {
     // the scenarios that mention the behaviour. Trying all would take minutes, because simulated KRaft controllers are
     // never idle.
     let own = |rule: &RuleInfo| quorum::names().contains(&rule.name) && rule.name != "planted-in-quorum";
-    for rule in Rules::list().into_iter().filter(own) {
+    for rule in Rules::list().into_iter().filter(|rule| own(rule) && !is_minor(rule.name)) {
         never.extend(without_effect(&rule, SCENARIOS.iter().filter(|one| one.mentions(&rule)).collect()));
     }
     assert!(
@@ -494,7 +544,7 @@ fn exceptions_name_existing_values_and_give_a_reason() {
 fn exceptions_are_still_needed() {
     let mut needless = Vec::new();
     for rule in Rules::list() {
-        for value in rule.values.iter().filter(|value| is_exception(rule.name, value.name)) {
+        for value in rule.values.iter().filter(|value| is_exception(&rule, value.name)) {
             if let Some(scenario) = SCENARIOS.iter().find(|one| one.depends_on(&rule, value.name)) {
                 needless.push(format!("{}: {} in {scenario}", rule.name, value.name));
             }

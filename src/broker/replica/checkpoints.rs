@@ -24,17 +24,11 @@
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
-use crate::era::Release;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::partition_log::LogError;
 use crate::node::Env;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
-
-/// For each Kafka release, whether the broker rewrites the recovery point checkpoint file when it deletes a log
-/// (KAFKA-5163).
-const DELETION_CHECKPOINTS_RECOVERY_POINTS: &[(Release, bool)] =
-    &[(Release::FIRST, false), (Release::new(1, 1, 0), true)];
 
 impl ReplicaManager {
     pub(in crate::broker) fn start_log_timers(&mut self, now: Time) {
@@ -73,8 +67,7 @@ impl ReplicaManager {
         if self.is_halted() {
             return;
         }
-        let has_recovery_points =
-            self.era.release.look_up(DELETION_CHECKPOINTS_RECOVERY_POINTS) == Some(&true);
+        let has_recovery_points = self.era.rules.deletion_checkpoint.has_recovery_points();
         let written = if has_recovery_points { self.checkpoint_recovery_points(env) } else { Ok(()) };
         let written = written.and_then(|()| self.in_each_directory(Self::write_start_offsets, env));
         let written = match self.era.rules.deleted_high_watermark.is_removed() {

@@ -9,7 +9,6 @@ use crate::broker::replica::fetch_sessions::FetchSession;
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::replica::throttle::Throttling;
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset};
 use crate::log::batch::RecordBatch;
@@ -32,10 +31,6 @@ const CARRIES_V1: i16 = 2;
 
 /// The first Fetch version whose clients can decompress zstd (KIP-110).
 const CARRIES_ZSTD: i16 = 10;
-
-/// For each Kafka release, whether the broker refuses Fetch versions without zstd support for a topic with
-/// `compression.type=zstd`.
-const CHECKS_ZSTD_TOPIC: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(4, 0, 0), false)];
 
 /// The result of checking one partition of a fetch. Partitions that the fetch session knows to be unchanged are not
 /// checked.
@@ -384,8 +379,7 @@ impl ReplicaManager {
     /// (`KafkaApis.maybeConvertFetchedData`).
     fn refuses_for_zstd(&self, requested: &FetchPartition) -> bool {
         let compression = self.partitions.get(requested.partition).and_then(|it| it.log.config().compression);
-        compression == Some(CompressionType::Zstd)
-            && self.era.release.look_up(CHECKS_ZSTD_TOPIC) == Some(&true)
+        compression == Some(CompressionType::Zstd) && self.era.rules.zstd_fetch.is_refused()
     }
 
     /// Returns the size of the partial batch at the end of a fetch response. The batches in `read` are returned whole,

@@ -22,7 +22,7 @@ use super::timer_notes;
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::log::batch::RecordSet;
@@ -116,7 +116,6 @@ enum AppendResult {
 /// Returns whether the response for a batch that was not appended has the log start offset. Kafka omits it for expected
 /// errors, and if the batch `is_refused` before it reaches the partition.
 fn reports_log_start(error: KafkaError, is_refused: bool, era: &Era) -> bool {
-    const EXPECTS_INVALID_TIMESTAMPS: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 4, 0))];
     match error {
         // Kafka finds this error in the log, also where the simulator finds it during the verification.
         KafkaError::OutOfOrderSequenceNumber => true,
@@ -126,7 +125,7 @@ fn reports_log_start(error: KafkaError, is_refused: bool, era: &Era) -> bool {
         | KafkaError::RecordListTooLarge
         | KafkaError::CorruptMessage
         | KafkaError::KafkaStorageError => false,
-        KafkaError::InvalidTimestamp => !era.release.is_in(EXPECTS_INVALID_TIMESTAMPS),
+        KafkaError::InvalidTimestamp => era.rules.invalid_timestamp.reports_log_start(),
         _ => !is_refused,
     }
 }

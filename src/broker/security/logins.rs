@@ -14,7 +14,7 @@ use crate::broker::Broker;
 use crate::broker::apis::RequestContext;
 use crate::common::sasl::{Accounts, Mechanism};
 use crate::config::SecurityConfig;
-use crate::era::{Release, ReleaseRange};
+use crate::era::{Era, Release, ReleaseRange};
 use crate::error::ErrorCode;
 use crate::ids::ConnectionId;
 use crate::messages::api_error::ApiError;
@@ -30,14 +30,6 @@ use crate::time::{Micros, Time, Timestamp};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-/// The releases in which a session ends with its token even without `connections.max.reauth.ms` (KAFKA-13848).
-const ENDS_WITH_TOKEN: &[ReleaseRange] = &[(Release::new(3, 3, 0), Release::NEXT)];
-/// The releases that compare the whole nonce of SCRAM's final message.
-const NEEDS_EXACT_NONCE: &[ReleaseRange] = &[(Release::new(4, 0, 0), Release::NEXT)];
-/// The releases in which a KRaft cluster can store SCRAM credentials (KIP-900).
-const HAS_SCRAM_WITH_KRAFT: &[ReleaseRange] = &[(Release::new(3, 5, 0), Release::NEXT)];
-/// The releases that allow only one ApiVersions request before the handshake.
-const ALLOWS_ONE_API_VERSIONS: &[ReleaseRange] = &[(Release::new(1, 0, 0), Release::NEXT)];
 /// The releases with re-authentication, whose error messages say which kind of login has failed (KIP-368).
 const REAUTHENTICATES: &[ReleaseRange] = &[(Release::new(2, 2, 0), Release::NEXT)];
 /// The least time between two re-authentications on one connection.
@@ -103,7 +95,7 @@ struct Judge<'a> {
     accounts: &'a Accounts,
     stored: &'a Stored,
     config: &'a SecurityConfig,
-    release: Release,
+    era: &'a Era,
     has_zookeeper: bool,
     now: Time,
     wall: Timestamp,
@@ -180,7 +172,7 @@ impl Connection {
         let stands_for = if let Request::ApiVersions(it) = request { it.stands_for } else { None };
         match (self.stage, request) {
             (Stage::VersionsOrHandshake, Request::ApiVersions(_)) if stands_for.is_none() => {
-                if judge.release.is_in(ALLOWS_ONE_API_VERSIONS) {
+                if judge.era.rules.repeated_api_versions.allows_only_one() {
                     self.stage = Stage::Handshake;
                 }
                 Verdict::Handle
@@ -243,7 +235,7 @@ impl Connection {
                 "Authentication failed {}due to invalid credentials with SASL mechanism {}",
                 match &self.session {
                     Some(_) => "during re-authentication ",
-                    None if judge.release.is_in(REAUTHENTICATES) => "during authentication ",
+                    None if judge.era.release.is_in(REAUTHENTICATES) => "during authentication ",
                     None => "",
                 },
                 mechanism.name()
@@ -252,7 +244,7 @@ impl Connection {
         let progress = |progress| Verdict::Respond(SaslAuthenticateResponse { outcome: Ok(progress) }.into());
         let is_valid = |user: &Arc<str>| !judge.accounts.invalid.contains(user);
         let (user, lifetime) = match claim {
-            Claim::User(user) if !judge.has_zookeeper && !judge.release.is_in(HAS_SCRAM_WITH_KRAFT) => {
+            Claim::User(user) if !judge.has_zookeeper && !judge.era.rules.scram_with_kraft.is_supported() => {
                 return failed(Some(user.clone()), "KRaft has SCRAM only from 3.5 on", &usual);
             }
             Claim::User(user) => {
@@ -261,7 +253,7 @@ impl Connection {
                     None => failed(Some(user.clone()), "it has no SCRAM credential", &usual),
                 };
             }
-            Claim::LongerNonce(user) if judge.release.is_in(NEEDS_EXACT_NONCE) => {
+            Claim::LongerNonce(user) if judge.era.rules.scram_nonce.is_exact() => {
                 return failed(
                     Some(user.clone()),
                     "its SCRAM nonce is wrong, as in librdkafka before 2.6.1",
@@ -281,7 +273,8 @@ impl Connection {
                     && issued.is_none_or(|issued| issued.0 <= judge.wall.0 + CLOCK_LAG_MILLIS) =>
             {
                 let left = Micros::from_millis(expires.0.saturating_sub(judge.wall.0).min(1 << 48));
-                let limit = judge.config.max_session.or(judge.release.is_in(ENDS_WITH_TOKEN).then_some(left));
+                let ends_with_token = judge.era.rules.token_session.ends_with_token();
+                let limit = judge.config.max_session.or(ends_with_token.then_some(left));
                 (user, limit.map(|limit| limit.min(left)))
             }
             Claim::Token { .. } | Claim::InvalidToken => {
@@ -338,12 +331,12 @@ impl Broker {
         if simulated.is_none() && !(accounts.has_sasl() && accounts.real.contains(&client)) {
             return true;
         }
-        let (config, release) = (&data.config.security, data.era.release);
+        let config = &data.config.security;
         let judge = Judge {
             accounts,
             stored: &data.stored,
             config,
-            release,
+            era: &data.era,
             has_zookeeper,
             now: env.now,
             wall: env.wall,

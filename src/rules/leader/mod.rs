@@ -1,16 +1,19 @@
 //! Release-dependent behaviour of a partition leader: the high watermark, the ISR, and responses to requests.
 
 pub mod barred_follower;
+pub mod client_append_time;
 pub mod deletion_policy;
 pub mod divergence_below_start;
 pub mod empty_transaction;
 pub mod end_offset;
+pub mod epoch_query_acl;
 pub mod expired_isr_write;
 pub mod fencing;
 pub mod follower_reads;
 pub mod forgotten_batch;
 pub mod high_watermark;
 pub mod high_watermark_after_shrink;
+pub mod invalid_timestamp;
 pub mod isr_admission;
 pub mod isr_answer;
 pub mod isr_answer_error;
@@ -20,19 +23,24 @@ pub mod isr_writer;
 pub mod leader_throttle;
 pub mod leaving_members;
 pub mod live_brokers;
+pub mod malformed_produce;
 pub mod marker_memory;
 pub mod not_hosted;
 pub mod offset_by_time;
+pub mod offset_gaps;
 pub mod preferred_replica;
 pub mod raising_fetch;
 pub mod reelected_leader;
 pub mod refused_follower;
+pub mod repeated_offset_query;
 pub mod session_epochs;
 pub mod session_order;
 #[cfg(feature = "wire")]
 pub(crate) mod special_timestamps;
 pub mod stale_high_watermark;
+pub mod storage_error_code;
 pub mod timestamp_limit;
 pub mod unassigned_member;
 pub mod unassigned_replica;
 pub mod unheard_answer;
+pub mod zstd_fetch;

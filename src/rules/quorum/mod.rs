@@ -3,11 +3,13 @@
 
 pub mod begin_quorum_epoch;
 pub mod check_quorum;
+pub mod clean_shutdown_epoch;
 pub mod commit_news;
 pub mod deleted_name;
 pub mod deleted_settings;
 pub mod eligible_replicas;
 pub mod empty_follower;
+pub mod feature_updates;
 pub mod fixed_voters;
 pub mod former_life;
 pub mod heartbeat_retry;
@@ -21,6 +23,7 @@ pub mod left_out;
 pub mod log_setting_synonyms;
 pub mod lost_election;
 pub mod lost_heartbeat;
+pub mod migration_record;
 pub mod missing_topic_id;
 pub mod new_directory;
 pub mod offline_directory;
@@ -31,6 +34,7 @@ pub mod planted;
 pub mod pre_vote;
 pub mod quorum_failure;
 pub mod reassignment_end;
+pub mod scram_with_kraft;
 pub mod shutdown_offset;
 pub mod snapshot_flush;
 pub mod stale_brokers;
@@ -89,5 +93,9 @@ pub fn names() -> Vec<&'static str> {
         stale_registration::StaleRegistration::NAME,
         planted::PlantedInQuorum::NAME,
         eligible_replicas::EligibleReplicas::NAME,
+        migration_record::MigrationRecord::NAME,
+        feature_updates::FeatureUpdates::NAME,
+        clean_shutdown_epoch::CleanShutdownEpoch::NAME,
+        scram_with_kraft::ScramWithKraft::NAME,
     ]
 }

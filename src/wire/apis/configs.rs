@@ -9,7 +9,7 @@ use crate::admin::validate_topic_name;
 use crate::collections::Collect;
 use crate::command::OperatorError;
 use crate::config::ConfigKind;
-use crate::era::{Era, Release};
+use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::messages::alter_configs::AlterConfigsRequest;
@@ -49,8 +49,6 @@ const MOST_REPEATS: usize = 100;
 /// The releases that leave two fields of a DescribeConfigs response at the defaults of the schema: the message of a
 /// result without an exception is empty instead of null, and `IsDefault` of version 0 is false.
 const LEAVES_DEFAULTS: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
-/// The releases that, with ZooKeeper, look for the topic to alter before they validate its name.
-const FINDS_TOPIC_FIRST: &[(Release, Release)] = &[(Release::new(2, 7, 0), Release::NEXT)];
 /// The releases in which the receiving broker checks a request to alter configs (`ConfigAdminManager`).
 const PREPROCESSES: &[(Release, Release)] = &[(Release::new(3, 2, 0), Release::NEXT)];
 
@@ -215,7 +213,7 @@ fn group((kind, name): &ResourceKey, context: &Context<'_>) -> Option<Result<Arc
 fn resource((kind, name): &ResourceKey, context: &mut Context<'_>) -> Result<ConfigResource, OperatorError> {
     match *kind {
         TOPIC => context.topic(name).map(ConfigResource::Topic).map_err(|_| {
-            validate_topic_name(name, &Era::of(context.release)).err().unwrap_or_else(|| no_such_topic(name))
+            validate_topic_name(name, &context.era).err().unwrap_or_else(|| no_such_topic(name))
         }),
         BROKER if name.is_empty() => Ok(ConfigResource::Broker(None)),
         BROKER => match name.parse() {
@@ -243,9 +241,10 @@ fn altered_resource(
         TOPIC if name.is_empty() => Err(invalid("Default topic resources are not allowed.")),
         TOPIC => {
             for (setting, operation) in operations {
-                check_operation(ConfigKind::Topic, setting, operation, release, has_zookeeper)?;
+                check_operation(ConfigKind::Topic, setting, operation, &context.era, has_zookeeper)?;
             }
-            Err(if has_zookeeper && release.is_in(FINDS_TOPIC_FIRST) { no_such_topic(name) } else { error })
+            let is_looked_up = has_zookeeper && context.era.rules.altered_topic.is_looked_up_first();
+            Err(if is_looked_up { no_such_topic(name) } else { error })
         }
         _ => Err(error),
     })
@@ -330,12 +329,13 @@ fn address_setting(name: &str, context: &Context<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::era::Era;
     use crate::messages::incremental_alter_configs::IncrementalAlterConfigsResponse;
     use crate::wire::context::{Cluster, Origin};
 
     fn context(cluster: &mut Cluster) -> Context<'_> {
-        let release = Release::new(3, 9, 0);
-        Context::new(Origin { broker: BrokerId(1), release, version: 1, client_id: "test".into() }, cluster)
+        let era = Arc::new(Era::of(Release::new(3, 9, 0)));
+        Context::new(Origin { broker: BrokerId(1), era, version: 1, client_id: "test".into() }, cluster)
     }
 
     #[test]

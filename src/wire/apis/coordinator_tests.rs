@@ -1,6 +1,6 @@
 //! Tests of the APIs of groups and transactions, from a request frame to the response frame.
 
-use crate::era::{RELEASES, Release};
+use crate::era::{Era, RELEASES, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use crate::messages::*;
@@ -39,7 +39,8 @@ impl Client {
         writer.write_struct(&request_schema.fields, &request).expect("a valid request");
         let header = [&api.key().to_be_bytes()[..], &version.to_be_bytes(), b"\0\0\0\x01\0\x01c"].concat();
         let frame = [header, writer.finish().concat()].concat();
-        let call = self.translator.decode(BrokerId(1), self.release, frame.into()).expect("a valid frame");
+        let call =
+            self.translator.decode(BrokerId(1), &Era::of(self.release), frame.into()).expect("a valid frame");
         let requests: Vec<Request> = call.requests.into_iter().map(|(_, request)| request).collect();
         let responses = requests.iter().map(|request| respond(request, self.error, self.topic_id)).collect();
         let frame =

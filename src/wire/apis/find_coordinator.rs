@@ -18,8 +18,6 @@ const HAS_SHARE_KEYS: i16 = 6;
 
 /// The releases that know the key type of share groups.
 const KNOWS_SHARE_KEYS: &[(Release, Release)] = &[(Release::new(3, 9, 0), Release::NEXT)];
-/// The releases that know that key type, but have no share coordinator.
-const LACKS_SHARE_COORDINATOR: &[(Release, Release)] = &[(Release::new(3, 9, 0), Release::new(4, 1, 0))];
 /// The releases in which a successful response for one key has the message `NONE` instead of null.
 const NAMES_SUCCESS: &[(Release, Release)] = &[(Release::new(2, 3, 0), Release::NEXT)];
 
@@ -38,8 +36,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         }
         other => {
             let is_share = other == 2 && release.is_in(KNOWS_SHARE_KEYS);
-            let error = match is_share && version >= HAS_SHARE_KEYS && release.is_in(LACKS_SHARE_COORDINATOR)
-            {
+            let is_unavailable = context.era.rules.share_coordinator_lookup.is_unavailable();
+            let error = match is_share && version >= HAS_SHARE_KEYS && is_unavailable {
                 true => KafkaError::CoordinatorNotAvailable,
                 false => KafkaError::InvalidRequest,
             };

@@ -3,7 +3,6 @@
 use super::Translation;
 use super::partitions::{Requested, TOPICS, isolation_level, keep_last, leader_epoch};
 use crate::collections::Collect;
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::BrokerId;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
@@ -15,9 +14,6 @@ use crate::wire::context::Context;
 use crate::wire::value::Struct;
 use std::collections::BTreeSet;
 
-/// The releases that have one result for a partition that a request repeats. Earlier ones have one for each entry.
-const MERGES_REPEATS: &[(Release, Release)] = &[(Release::new(4, 0, 0), Release::NEXT)];
-
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut listed = TOPICS.read(request, context)?;
     if context.version == 0 {
@@ -26,7 +22,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let (isolation, mut seen) = (isolation_level(request), BTreeSet::new());
     let keys = listed.iter().map(|(one, _)| (one.topic.clone(), one.number));
     let repeated: BTreeSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect_set();
-    if context.release.is_in(MERGES_REPEATS) {
+    if context.era.rules.repeated_offset_query.is_merged() {
         keep_last(&mut listed);
     }
     let (mut requested, mut partitions) = (Vec::new(), Vec::new());

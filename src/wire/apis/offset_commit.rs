@@ -8,7 +8,6 @@
 use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
-use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::Response;
@@ -32,12 +31,6 @@ const KNOWS_ABORTABLE: i16 = 4;
 /// than the request. A batch of this size is also far above the default of `message.max.bytes`.
 const MOST_KEY_BYTES: usize = 32 << 20;
 
-/// Returns whether a response about offsets has a result for each entry of the request. Up to Kafka 3.9, the
-/// coordinator collects the partitions in a map, which drops repeated partitions and topics without partitions.
-pub(super) fn answers_each_entry(context: &Context<'_>) -> bool {
-    context.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
-}
-
 /// Reads the partitions of an OffsetCommit or TxnOffsetCommit request, and the offsets to send to the broker. If the
 /// request has several offsets for one partition, the last one is committed.
 fn read_offsets(
@@ -47,7 +40,7 @@ fn read_offsets(
 ) -> Result<(Vec<Requested>, Vec<OffsetCommitPartition>), Refusal> {
     let mut all = layout.read(request, context)?;
     all.iter_mut().for_each(|(one, _)| one.refuse_replaced_id(context));
-    if !answers_each_entry(context) {
+    if !context.era.rules.repeated_offsets.answers_each_entry() {
         keep_last(&mut all);
     }
     let is_too_large = all.len() * request.str("GroupId").len() > MOST_KEY_BYTES;

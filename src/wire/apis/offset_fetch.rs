@@ -5,7 +5,6 @@
 //!
 //! Left out: version 0, which reads offsets from ZooKeeper.
 
-use super::offset_commit::answers_each_entry;
 use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
 use super::{Translation, limit_repeats};
 use crate::collections::Collect;
@@ -57,8 +56,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         let mut partitions = REQUEST.read_numbers(entry, context)?;
         partitions.iter_mut().for_each(|one| one.refuse_replaced_id(context));
         let partitions = (!entry.is_null("Topics")).then_some(partitions);
-        let is_empty =
-            |topic: &&Struct| topic.i32s(REQUEST.partitions).is_empty() && answers_each_entry(context);
+        let is_empty = |topic: &&Struct| {
+            topic.i32s(REQUEST.partitions).is_empty()
+                && context.era.rules.repeated_offsets.answers_each_entry()
+        };
         let keys = entry
             .structs("Topics")
             .iter()

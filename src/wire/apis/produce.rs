@@ -14,9 +14,7 @@ use crate::ids::TopicPartition;
 use crate::log::batch::{RecordSet, RejectedBy};
 use crate::log::records::Record;
 use crate::log::{ClientRecords, RecordDefect, RecordRequirements};
-use crate::messages::produce::{
-    Acks, ProduceOutcome, ProduceRequest, ProduceResponse, REQUIRES_TRANSACTIONAL_ID,
-};
+use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
 use crate::messages::{ApiKey, Response};
 use crate::time::Micros;
 use crate::wire::Refusal;
@@ -33,15 +31,8 @@ const REQUEST: Layout = Layout {
 };
 const RESPONSE: Layout = Layout { topics: "Responses", partitions: "PartitionResponses", ..REQUEST };
 
-/// The releases that check the number and format of batches while they parse the request, and so close the connection.
-const CHECKS_BATCHES_WHEN_PARSING: &[(Release, Release)] =
-    &[(Release::new_0(11, 0, 0), Release::new(2, 1, 1))];
-/// The releases that refuse a request with the batches of several transactional producers.
-const CHECKS_SINGLE_PRODUCER: &[(Release, Release)] = &[(Release::new(3, 6, 0), Release::NEXT)];
 /// The releases whose error message for a batch repeats its first three record errors.
 const SHOWS_FIRST_RECORD_ERRORS: &[(Release, Release)] = &[(Release::new(3, 2, 0), Release::NEXT)];
-/// The releases that send NOT_LEADER_OR_FOLLOWER instead of KAFKA_STORAGE_ERROR up to Produce version 3.
-const HIDES_STORAGE_ERROR: &[(Release, Release)] = &[(Release::FIRST, Release::new(2, 8, 0))];
 
 /// The most record errors in one response. The limit keeps a small compressed request from causing a huge response.
 const MOST_RECORD_ERRORS: usize = 10_000;
@@ -58,7 +49,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         (one, ClientRecords::parse(&fields.bytes("Records"), version, release))
     };
     let (mut requested, parsed): (Vec<_>, Vec<_>) = listed.into_iter().map(parse).unzip();
-    if version >= 3 && release.is_in(CHECKS_BATCHES_WHEN_PARSING) && parsed.iter().any(Result::is_err) {
+    let rules = &context.era.rules;
+    if version >= 3 && rules.malformed_produce.closes_connection() && parsed.iter().any(Result::is_err) {
         return Err(Refusal::new(
             "each partition of a Produce request must have exactly one batch that is valid for the request version",
         ));
@@ -74,10 +66,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect_set();
     let request_error = match producers.len() {
         // This error covers every partition, also those that are not passed on to the broker or only as a placeholder.
-        1.. if transactional_id.is_none() && release.is_in(REQUIRES_TRANSACTIONAL_ID) => {
+        1.. if transactional_id.is_none() && rules.missing_transactional_id.is_refused() => {
             Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         }
-        2.. if transactional_id.is_some() && release.is_in(CHECKS_SINGLE_PRODUCER) => {
+        2.. if transactional_id.is_some() && rules.several_producers.are_refused() => {
             Some(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         }
         _ => None,
@@ -243,7 +235,7 @@ fn verification_message(error: ErrorCode) -> Option<&'static str> {
 
 /// Returns the code under which a response of this version reports an error.
 fn as_sent(error: ErrorCode, context: &Context<'_>) -> ErrorCode {
-    let is_hidden = context.version <= 3 && context.release.is_in(HIDES_STORAGE_ERROR);
+    let is_hidden = context.version <= 3 && context.era.rules.storage_error_code.is_replaced();
     match error {
         ErrorCode::KAFKA_STORAGE_ERROR if is_hidden => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         _ => error,

@@ -2,7 +2,7 @@
 
 use super::{Translation, offered};
 use crate::command::ProducerRecord;
-use crate::era::Release;
+use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
@@ -35,8 +35,8 @@ struct Client {
 
 impl Client {
     fn new(api: ApiKey, release: &str, version: i16) -> Client {
-        let release = Release::parse(release).unwrap();
-        let origin = Origin { broker: BrokerId(1), release, version, client_id: "c".into() };
+        let era = Era::parse(release).unwrap().into();
+        let origin = Origin { broker: BrokerId(1), era, version, client_id: "c".into() };
         let mut client = Client { api, origin, cluster: Cluster::default() };
         client.cluster.addresses.insert(BrokerId(2), ("host".into(), 9092));
         client.context().learn_rack(BrokerId(2), Some("east".into()));
@@ -74,7 +74,7 @@ impl Client {
         broker: impl Fn(Request) -> Response,
     ) -> Result<Option<Struct>, Refusal> {
         let [request, response] = schema::of(self.api.key()).unwrap();
-        let (api, _) = offered(self.origin.release, false).find(|(api, _)| api.key == self.api).unwrap();
+        let (api, _) = offered(self.origin.era.release, false).find(|(api, _)| api.key == self.api).unwrap();
         let fields = self.transmit(request, &fields);
         let Translation { requests, respond } = (api.translate)(&fields, &mut self.context())?;
         let fields = respond(requests.into_iter().map(broker).collect(), &mut self.context())?;

@@ -8,7 +8,6 @@ use super::{Translation, default_message, error_fields, topic_id, without_defaul
 use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
 use crate::collections::Collect;
-use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -101,7 +100,7 @@ fn existing_topic(name: &str, context: &mut Context<'_>) -> Result<Topic, ApiErr
 pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut create = CompleteCreateTopicsRequest::default();
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
-    let era = Era::of(context.release);
+    let era = Arc::clone(&context.era);
     let duplicate =
         if context.has_zookeeper() { "Found multiple entries for this topic." } else { DUPLICATE_NAME };
     let repeated = repeated_names(request, context);
@@ -332,8 +331,9 @@ pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
     use crate::command::OperatorError;
-    use crate::era::Release;
+    use crate::era::{Era, Release};
     use crate::messages::create_topics::CreateTopicsResponse;
     use crate::messages::{Request, Response};
     use crate::wire::context::{Cluster, Origin};
@@ -346,8 +346,12 @@ mod tests {
         results: &str,
         cluster: &mut Cluster,
     ) -> (Request, Vec<i16>) {
-        let origin =
-            Origin { broker: BrokerId(1), release: Release::new(4, 0, 0), version: 6, client_id: "".into() };
+        let origin = Origin {
+            broker: BrokerId(1),
+            era: Arc::new(Era::of(Release::new(4, 0, 0))),
+            version: 6,
+            client_id: "".into(),
+        };
         let context = &mut Context::new(origin, cluster);
         let request = request.and(fields! { TimeoutMs: -1, ValidateOnly: false });
         let Translation { mut requests, respond } = translate(&request, context).unwrap();
@@ -429,8 +433,12 @@ mod tests {
     ) -> Vec<(Option<Arc<str>>, u128, i16)> {
         let mut cluster = Cluster::default();
         cluster.has_zookeeper = has_zookeeper;
-        let origin =
-            Origin { broker: BrokerId(1), release: Release::new(3, 9, 1), version: 6, client_id: "".into() };
+        let origin = Origin {
+            broker: BrokerId(1),
+            era: Arc::new(Era::of(Release::new(3, 9, 1))),
+            version: 6,
+            client_id: "".into(),
+        };
         let context = &mut Context::new(origin, &mut cluster);
         context.learn_topic_id(Topic::new("t"), TopicId(1));
         let topics: Vec<_> =

@@ -3,7 +3,7 @@
 use kafka::config::{ConfigKind, DefaultValue, Definition};
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
-use kafka::rules::{RuleValue, Rules, quorum};
+use kafka::rules::{RuleValue, Rules, is_minor, quorum};
 
 /// The differences between two releases. If `to` is older than `from`, they describe a downgrade.
 #[derive(Clone, Debug)]
@@ -111,7 +111,8 @@ impl Upgrade {
             let (before, after) = (old[index].1, other[index].1);
             let (before, after) = (value(before), value(after));
             let is_asked = !never_asked.contains(&info.name) && !is_past(info.name, &after);
-            if before != after && is_asked && !explained(info.name) {
+            // Minor rules would bury the changes that matter. `trial eras --list` shows them.
+            if before != after && is_asked && !explained(info.name) && !is_minor(info.name) {
                 decisions.push(Decision { rule: info.name, about: info.about, before, after });
             }
         }

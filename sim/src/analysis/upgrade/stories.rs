@@ -17,7 +17,7 @@ use crate::scenarios::text::parse;
 use crate::search::jobs;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
-use kafka::rules::Rules;
+use kafka::rules::{Rules, is_minor};
 use kafka::time::Micros;
 use simulator::scenarios::builtin::SCENARIOS;
 use simulator::scenarios::run::{Budget, first_era, run_regardless_within, seed_of};
@@ -157,7 +157,8 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events:
     // two releases. That count alone decides whether the upgrade makes the result worse. Client waiting time is
     // compared last, because it varies with the exact timing of a run.
     let kind = before.iter().zip(&after).position(|(before, after)| before != after)?;
-    let names: Vec<&'static str> = Rules::list().iter().map(|rule| rule.name).collect();
+    let names: Vec<&'static str> =
+        Rules::list().iter().map(|rule| rule.name).filter(|rule| !is_minor(rule)).collect();
     let changed = upgrade.changed(&names);
     let is_as =
         |damage: Option<Vec<u64>>, other: &[u64]| damage.is_some_and(|damage| damage[kind] == other[kind]);

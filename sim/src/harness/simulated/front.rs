@@ -204,8 +204,8 @@ impl<'a> Front<'a> {
         }
         self.translator.set_has_zookeeper(world.nodes.has_zookeeper());
         self.translator.set_before_login(is_before_login);
-        let release = world.nodes.slot(node).era.release;
-        let call = self.translator.decode(broker, release, frame).map_err(|refusal| refusal.to_string())?;
+        let era = &world.nodes.slot(node).era;
+        let call = self.translator.decode(broker, era, frame).map_err(|refusal| refusal.to_string())?;
         let has_other_protocol = match call.api {
             ApiKey::ApiVersions => false,
             ApiKey::SaslHandshake => !self.protocol.has_sasl,

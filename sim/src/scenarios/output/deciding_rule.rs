@@ -12,6 +12,8 @@
 //! 3. If no single rule is the cause, switch all of them together. Then switch them back one at a time, to find which
 //!    are needed for the other release's result.
 //!
+//! Minor rules ([`is_minor`]) are switched only if these steps find no cause, and only in a search without a limit.
+//!
 //! Two results match if they have the same property violations and lost records. For records whose values the simulator
 //! generated, the number of lost batches is ignored. If no rule gives a matching result, only the violations are
 //! compared. A run with switched rules ignores failed `expect` steps, because those steps describe the unmodified
@@ -32,7 +34,7 @@ mod runs;
 use crate::scenarios::output::find::what_is_read;
 use kafka::collections::{Collect, SharedSort};
 use kafka::era::Era;
-use kafka::rules::{Rules, quorum};
+use kafka::rules::{Rules, is_minor, quorum};
 use runs::{Runs, Spent};
 use simulator::scenarios::eras;
 use simulator::scenarios::file::{Batches, Verdict};
@@ -178,7 +180,9 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
             None => return Ok(Deciding::only(Known::Chance)),
         },
     };
-    let candidates = differing(runs.ready, earlier.0, later.0);
+    let values = earlier.0.rules.values();
+    let (minor, candidates): (Vec<usize>, Vec<usize>) =
+        differing(runs.ready, earlier.0, later.0).into_iter().partition(|index| is_minor(values[*index].0));
     for (from, to) in [(earlier, later), (later, earlier)] {
         let rules = rules_deciding_alone(runs, from, to, &candidates, &seeds)?;
         if !rules.is_empty() {
@@ -196,7 +200,11 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
             return Ok(Deciding { together: rules.len() > 1, rules, known: Known::Steady });
         }
     }
-    Ok(Deciding::default())
+    if runs.is_limited() {
+        return Ok(Deciding::default());
+    }
+    let rules = rules_deciding_alone(runs, earlier, later, &minor, &seeds)?;
+    Ok(Deciding { rules, ..Deciding::default() })
 }
 
 /// Returns the Kafka behaviours that differ between two releases, as indexes into the list of all release-dependent

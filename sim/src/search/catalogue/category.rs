@@ -4,7 +4,7 @@
 //! which Kafka releases they test.
 
 use kafka::era::{Era, Release};
-use kafka::rules::{RuleInfo, Rules, Subject, quorum};
+use kafka::rules::{RuleInfo, Rules, Subject, is_minor, quorum};
 use serde::{Deserialize, Serialize};
 use simulator::scenarios::eras::{can_run, with_zookeeper};
 use simulator::search::explore::profile::Profile;
@@ -73,9 +73,11 @@ impl BugCategory {
     /// - Only the category `Replication` exercises log compaction.
     /// - `Replication` and `Clients` always use ZooKeeper, so they exercise no KRaft rule.
     /// - `Quorum` (the KRaft category) exercises no transactions.
+    /// - No category counts minor rules, because no bug of the catalogue depends on them.
     pub(super) fn can_ask(self, rule: &RuleInfo) -> bool {
         let is_of_quorum = quorum::names().contains(&rule.name);
         let is_possible = match rule.subject {
+            _ if is_minor(rule.name) => false,
             Subject::Compacting => self == BugCategory::Replication,
             Subject::Transactions => self != BugCategory::Quorum,
             Subject::ShareGroups => false,

@@ -4,19 +4,10 @@
 //! (KIP-966).
 
 use crate::disk::{Disk, DiskError, Extent};
-use crate::era::Release;
 use crate::ids::BrokerEpoch;
 use crate::log::log_manager::CLEAN_SHUTDOWN;
 use bytes::Bytes;
 use std::sync::Arc;
-
-/// For each Kafka release, whether a broker writes its broker epoch to the clean shutdown file.
-const STORES_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
-
-/// Returns whether a broker of this release writes its epoch to the clean shutdown file.
-pub(super) fn stores_epoch(release: Release) -> bool {
-    *release.look_up(STORES_EPOCH).expect("the table of releases starts with the first release")
-}
 
 fn path(directory: &str) -> String {
     format!("{directory}/{CLEAN_SHUTDOWN}")

@@ -464,7 +464,7 @@ impl KRaftControl {
         data.fetchers.shut_down(env);
         data.replicas.shut_down(env);
         if let Some(epoch) = self.lifecycle.epoch
-            && clean_stop::stores_epoch(self.era.release)
+            && self.era.rules.clean_shutdown_epoch.is_stored()
         {
             // A failure to write the clean shutdown file is ignored. At its next start, the broker then treats this
             // shutdown as unclean.

@@ -16,7 +16,7 @@ use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::data_plane::DataPlane;
 use crate::collections::Collect;
 use crate::config::TieredStorage;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::Response;
@@ -40,11 +40,6 @@ use std::collections::{BTreeMap, VecDeque};
 /// The maximum number of requests in progress. A client can disconnect and send another request while its last one
 /// still waits, so the number of connections does not bound them. Further requests get REQUEST_TIMED_OUT at once.
 const MAX_OPERATIONS: usize = 1_000;
-
-/// Whether a broker with `delete.topic.enable=false` rejects DeleteTopics, as it does from 2.1 on (KIP-322). Earlier
-/// brokers let the request time out.
-const REJECTS_DISABLED_DELETION: &[(Release, bool)] =
-    &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];
 
 /// The topic requests that a broker is working on.
 #[derive(Clone, Debug, Default)]
@@ -315,7 +310,7 @@ impl ZooKeeperControl {
         let names = cache.topic_names();
         let find = |key: TopicKey| -> Result<(Topic, Option<TopicId>), ApiError> {
             self.check_controller()?;
-            let rejects = data.era.release.look_up(REJECTS_DISABLED_DELETION) == Some(&true);
+            let rejects = data.era.rules.disabled_deletion.is_rejected();
             if rejects && !data.config.delete_topic_enable {
                 return Err(ApiError::topic_deletion_disabled());
             }

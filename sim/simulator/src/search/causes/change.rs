@@ -4,7 +4,7 @@
 use super::case::Case;
 use crate::scenarios::eras::{self, Override, can_run};
 use kafka::era::{Era, Release};
-use kafka::rules::{RuleInfo, RuleValue, Rules, Subject, quorum};
+use kafka::rules::{RuleInfo, RuleValue, Rules, Subject, is_minor, quorum};
 use std::fmt;
 use std::sync::LazyLock;
 
@@ -78,14 +78,25 @@ impl fmt::Display for Change {
     }
 }
 
-/// Lists, in release order, every change of Kafka's behaviour in the releases after the one that the test case runs on.
+/// Lists, in release order, the changes of Kafka's behaviour in the releases after the one that the test case runs on.
+/// The changes of minor rules ([`is_minor`]) are left out.
 pub fn later(case: &Case) -> Vec<Change> {
+    later_changes_of(case, |rule| !is_minor(rule))
+}
+
+/// Lists, in release order, the changes of minor rules that [`later`] leaves out.
+pub(super) fn later_minor(case: &Case) -> Vec<Change> {
+    later_changes_of(case, is_minor)
+}
+
+fn later_changes_of(case: &Case, is_wanted: fn(&str) -> bool) -> Vec<Change> {
     let own = rules_of(case).values();
     let mut changes: Vec<Change> = Vec::new();
     let never_asked = if has_quorum(case) { Vec::new() } else { quorum::names() };
     for release in later_releases(case) {
         for ((rule, from), (_, to)) in own.iter().zip(Rules::of(release).values()) {
             if *from == to
+                || !is_wanted(rule)
                 || never_asked.contains(rule)
                 || changes.iter().any(|known| (known.rule, known.to) == (*rule, to))
             {

@@ -139,6 +139,8 @@ impl Scope {
             // Never report a deliberately injected bug as the cause of a failure. Such bugs imitate mistakes in the
             // simulator's own code, and no Kafka release has them.
             _ if subject == Subject::Planted => false,
+            // The reruns that search for a cause have only simulated clients.
+            _ if subject == Subject::RealClients => false,
             Scope::Replication | Scope::Producers | Scope::Groups | Scope::Transactions
                 if subject == Subject::ShareGroups =>
             {

@@ -17,7 +17,7 @@
 //! 5. The analysis of a trial takes two more shortcuts ([`Search::of_trial`]).
 
 use super::case::{Case, cleans_up};
-use super::change::{Change, has_quorum, later, later_releases, up_to_date};
+use super::change::{Change, has_quorum, later, later_minor, later_releases, up_to_date};
 use super::confirm::{Schedule, Support, Variation};
 use super::evidence::Evidence;
 use super::failure::{BUDGET, NEVER_ENDS};
@@ -464,7 +464,14 @@ impl<'a> Search<'a> {
         let mut fixes =
             releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
         let fix = fixes.find_map(|fix| self.needed(fix))?;
-        Some(self.with_deciding_rules(fix, changes))
+        let fix = self.with_deciding_rules(fix, changes);
+        if !fix.rules.is_empty() {
+            return Some(fix);
+        }
+        // A minor rule is rarely the cause, so it is tried only if no other rule explains why the upgrade helps.
+        let mut minor = later_minor(self.base);
+        minor.retain(|change| Scope::of(self.left[0]).depends_on(change.subject()));
+        Some(self.with_deciding_rules(fix, &minor))
     }
 
     /// Checks whether a run fails because of a known Kafka bug that it shows, and that an unrelated fix can hide with

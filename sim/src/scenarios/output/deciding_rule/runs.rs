@@ -66,6 +66,11 @@ impl<'a> Runs<'a> {
         self.plain(&era, more)
     }
 
+    /// Returns whether the runs share a limit on simulated events.
+    pub fn is_limited(&self) -> bool {
+        self.left.get().is_some()
+    }
+
     fn run(&self, era: &Era, seed: u64) -> Result<Option<Verdict>, Spent> {
         let events = match self.left.get() {
             Some(left) if left < self.usual => return Err(Spent),
