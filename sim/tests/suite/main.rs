@@ -87,6 +87,7 @@ mod reference;
 mod reference_commands;
 mod reference_pages;
 mod release_pairs;
+mod release_tables;
 mod replica_placement;
 mod reports;
 mod request_checks;
