@@ -1,7 +1,7 @@
 //! Names, ids and epochs. Each has its own type, so that a leader epoch cannot be passed as a controller epoch.
 
+use crate::collections::SortedMap;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 use std::sync::{Mutex, MutexGuard};
@@ -230,8 +230,8 @@ impl Sub for Offset {
 pub struct Topic(&'static &'static str);
 
 /// Locks the table of all interned topic names.
-fn interned_names() -> MutexGuard<'static, BTreeMap<&'static str, Topic>> {
-    static NAMES: Mutex<BTreeMap<&'static str, Topic>> = Mutex::new(BTreeMap::new());
+fn interned_names() -> MutexGuard<'static, SortedMap<&'static str, Topic>> {
+    static NAMES: Mutex<SortedMap<&'static str, Topic>> = Mutex::new(SortedMap::new());
     NAMES.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
 }
 

@@ -168,11 +168,11 @@ fn at(topic: Topic, number: usize) -> TopicPartition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeMap;
+    use crate::collections::SortedMap;
 
     #[test]
     fn behaves_like_a_btree_map() {
-        let (mut map, mut model) = (PartitionMap::default(), BTreeMap::new());
+        let (mut map, mut model) = (PartitionMap::default(), SortedMap::new());
         for step in 0..2000_u32 {
             let draw = step.wrapping_mul(2_654_435_761) >> 7;
             // The first 1000 iterations use three topics, to test the map's linear search for a topic. The later

@@ -2,13 +2,14 @@
 
 pub(crate) mod network;
 
+use crate::collections::SortedMap;
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::{LeaderEpoch, Offset};
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::node::{Effect, Entropy, Env, Input, Node, Purpose};
 use crate::time::{Time, Timestamp};
 use bytes::Bytes;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Builds a record batch with one record for tests. `records` is the encoded record. Pass a leader epoch for a batch as
 /// stored in a log, or `LeaderEpoch::NONE` for a batch as a producer sends it.
@@ -30,7 +31,7 @@ pub(crate) fn batch(offset: Offset, epoch: LeaderEpoch, records: Bytes) -> Recor
 pub(crate) struct MemoryDisk {
     directories: BTreeSet<String>,
     /// Maps each path on the in-memory disk to the id of its file.
-    names: BTreeMap<String, FileId>,
+    names: SortedMap<String, FileId>,
     files: Vec<Vec<u8>>,
     /// Whether every disk call fails with an I/O error.
     pub broken: bool,

@@ -18,7 +18,7 @@ use super::tool::{
     Next, Step, assignment, broker_ids, children_of, data_of, exists, failed, found, listed, names, only,
     unexpected,
 };
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, refuse};
 use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
@@ -199,11 +199,11 @@ impl AddPartitions {
         };
         let new: BTreeMap<i32, Vec<BrokerId>> = match &self.given {
             Some(lists) => {
-                let alive = brokers.iter().map(|broker| broker.id).collect_set();
+                let alive = brokers.iter().map(|broker| broker.id).collect_btree_set();
                 if self.asks_a_broker(era) {
                     check_request(lists, self.count - known, &alive)?;
                 }
-                let new = (known..self.count).zip(lists.iter().cloned()).collect_map();
+                let new = (known..self.count).zip(lists.iter().cloned()).collect_btree_map();
                 validate_new_replicas(&new, first.replicas.len(), &alive, era)?;
                 new
             }
@@ -231,7 +231,7 @@ fn check_request(
     added: i32,
     alive: &BTreeSet<BrokerId>,
 ) -> Result<(), OperatorError> {
-    let unknown: BTreeSet<&BrokerId> = lists.iter().flatten().filter(|id| !alive.contains(id)).collect_set();
+    let unknown: SortedSet<&BrokerId> = lists.iter().flatten().filter(|id| !alive.contains(id)).collect_set();
     let message = if !unknown.is_empty() {
         format!("Unknown broker(s) in replica assignment: {broker_ids}.", broker_ids = listed(unknown, ", "))
     } else if lists.len() as i32 != added {
@@ -258,7 +258,7 @@ fn validate_new_replicas(
     };
     for (number, replicas) in lists {
         let ids = listed(replicas, ", ");
-        let different: BTreeSet<BrokerId> = replicas.iter().copied().collect_set();
+        let different: BTreeSet<BrokerId> = replicas.iter().copied().collect_btree_set();
         if replicas.is_empty() {
             let new = format!("Cannot have replication factor of 0 for partition id {number}.");
             return bad(new, "replication factor must be larger than 0".to_owned());

@@ -1,7 +1,7 @@
 //! Turns an AlterConfigs or IncrementalAlterConfigs request into changes of the stored settings, and validates changes
 //! of broker settings (`ConfigAdminManager`). Brokers and the KRaft controller share this code.
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::command::{OperatorError, refuse};
 use crate::config::{
     BrokerConfig, ConfigKind, DefaultValue, Definition, Reconfiguration, StoredSettings, ValueType,
@@ -15,7 +15,7 @@ use crate::messages::complete_incremental_alter_configs::{
 };
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::{Request, Response};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The maximum length of a value in bytes. DescribeConfigs could not return a longer string.
 const MAX_VALUE_LENGTH: usize = i16::MAX as usize;
@@ -50,7 +50,7 @@ impl ConfigAlteration {
             Request::AlterConfigs(request) => {
                 let set =
                     request.settings.into_iter().map(|(name, value)| (name, ConfigOperation::Set(value)));
-                (Form::AlterConfigs, request.resource, request.validate_only, set.collect_map())
+                (Form::AlterConfigs, request.resource, request.validate_only, set.collect_btree_map())
             }
             Request::CompleteIncrementalAlterConfigs(request) => {
                 (Form::Incremental, request.resource, request.validate_only, request.operations)
@@ -98,7 +98,7 @@ impl ConfigAlteration {
                 ConfigOperation::Delete => continue,
                 ConfigOperation::Append(added) => {
                     let list = list(name, operation)?;
-                    let mut seen: BTreeSet<&str> = elements(&list).collect_set();
+                    let mut seen: SortedSet<&str> = elements(&list).collect_set();
                     let keeps_repeats = era.rules.list_operations.keeps_repeats();
                     let added = operands(added).filter(|element| keeps_repeats || seen.insert(*element));
                     Some(elements(&list).chain(added).collect::<Vec<_>>().join(","))
@@ -106,7 +106,7 @@ impl ConfigAlteration {
                 ConfigOperation::Subtract(removed) => {
                     let list = list(name, operation)?;
                     // Each operand removes only the first element that equals it.
-                    let mut left: BTreeMap<&str, usize> = BTreeMap::new();
+                    let mut left: SortedMap<&str, usize> = SortedMap::new();
                     operands(removed).for_each(|element| *left.entry(element).or_default() += 1);
                     let mut is_removed =
                         |element| left.get_mut(element).filter(|count| **count > 0).map(|count| *count -= 1);

@@ -92,7 +92,7 @@ impl ControllerRequest {
                 let operation = |(name, value): (String, Option<String>)| {
                     (name, value.map_or(ConfigOperation::Delete, ConfigOperation::Set))
                 };
-                let operations = settings.into_iter().map(operation).collect_map();
+                let operations = settings.into_iter().map(operation).collect_btree_map();
                 AlterGroupConfigsRequest { group, operations, deletes_others: false, validate_only: false }
                     .into()
             }
@@ -111,10 +111,11 @@ impl ControllerRequest {
             }
             NodeCommand::ReassignPartitions(targets) => {
                 let partitions = targets.into_iter().map(|(partition, target)| (partition, Some(target)));
-                AlterPartitionReassignmentsRequest { partitions: partitions.collect_map() }.into()
+                AlterPartitionReassignmentsRequest { partitions: partitions.collect_btree_map() }.into()
             }
             NodeCommand::CancelReassignments(partitions) => {
-                let partitions = partitions.into_iter().map(|partition| (partition, None)).collect_map();
+                let partitions =
+                    partitions.into_iter().map(|partition| (partition, None)).collect_btree_map();
                 AlterPartitionReassignmentsRequest { partitions }.into()
             }
             NodeCommand::ListReassignments => ListPartitionReassignmentsRequest {}.into(),

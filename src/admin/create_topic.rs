@@ -21,7 +21,7 @@ use super::tool::{
     only, unexpected, validate_settings,
 };
 use super::topic_name;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::TieredStorage;
 use crate::era::Era;
@@ -34,7 +34,7 @@ use crate::zookeeper::znode::{
     BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, TOPICS, ZnodeData, broker_path, topic_config_path,
     topic_path,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The state of a running command that creates a topic.
@@ -97,7 +97,7 @@ impl CreateTopic {
                             return refuse(KafkaError::InvalidReplicaAssignment, message);
                         }
                         let lists = given.iter().map(|(number, held)| (*number, held.replicas.clone()));
-                        self.assignment = lists.collect_map();
+                        self.assignment = lists.collect_btree_map();
                         self.check_topic_exists(era)
                     }
                 }
@@ -165,7 +165,7 @@ impl CreateTopic {
                         ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() },
                     )
                 });
-                let data = ZnodeData::Topic(Arc::new(assignment.collect_map()));
+                let data = ZnodeData::Topic(Arc::new(assignment.collect_btree_map()));
                 Ok(Next::Ask(vec![create(topic_path(self.topic), data)]))
             }
             Stage::Create => match only(outcome) {
@@ -223,7 +223,7 @@ impl CreateTopic {
 fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> Result<(), OperatorError> {
     let refused = |message: &str| refuse(KafkaError::InvalidReplicaAssignment, message);
 
-    let factors: BTreeSet<usize> = assignment.values().map(Vec::len).collect_set();
+    let factors: SortedSet<usize> = assignment.values().map(Vec::len).collect_set();
     if factors.len() != 1 {
         return refused("All partitions should have the same number of replicas");
     }

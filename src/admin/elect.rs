@@ -40,7 +40,7 @@ enum Stage {
 
 impl ElectPreferredLeaders {
     pub fn new(partitions: Vec<TopicPartition>) -> ElectPreferredLeaders {
-        ElectPreferredLeaders { partitions: partitions.into_iter().collect_set(), stage: Stage::Begin }
+        ElectPreferredLeaders { partitions: partitions.into_iter().collect_btree_set(), stage: Stage::Begin }
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -117,7 +117,8 @@ impl ElectPreferredLeaders {
     }
 
     fn read_topics(&mut self) -> Next {
-        let topics: BTreeSet<Topic> = self.partitions.iter().map(|partition| partition.topic).collect_set();
+        let topics: BTreeSet<Topic> =
+            self.partitions.iter().map(|partition| partition.topic).collect_btree_set();
         let reads = topics.iter().map(|topic| data_of(topic_path(*topic))).collect();
         self.stage = Stage::Existing(topics.into_iter().collect());
         Next::Ask(reads)

@@ -200,7 +200,7 @@ impl Tool {
             NodeCommand::CreateAcls(acls) => Tool::of_acls(&acls, true),
             NodeCommand::DeleteAcls(acls) => Tool::of_acls(&acls, false),
             NodeCommand::AlterUserQuotas(QuotaAlteration { entity, settings }) => Tool::ChangeEntities(
-                ChangeEntities::new([(entity.name(), settings.into_iter().collect_map())].into()),
+                ChangeEntities::new([(entity.name(), settings.into_iter().collect_btree_map())].into()),
             ),
             NodeCommand::DeleteZnode(path) => Tool::DeleteZnode { path, asked: false },
             other => unreachable!("the operator received a command that it does not support: {other:?}"),

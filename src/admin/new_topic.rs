@@ -83,7 +83,7 @@ pub(crate) fn placement(
     let assigned = |(number, replicas): (&i32, &Vec<BrokerId>)| {
         (*number, ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() })
     };
-    Ok(Placement::Assigned(assignment.iter().map(assigned).collect_map()))
+    Ok(Placement::Assigned(assignment.iter().map(assigned).collect_btree_map()))
 }
 
 /// Returns the CreateTopics result for a topic with this replica placement. The result has no topic id and no list of

@@ -5,13 +5,13 @@
 //! 3. The other replicas follow after a shift, which grows by one each time the partitions wrap around the ring.
 //! 4. With racks, a broker is skipped if its rack already has a replica and another rack has none.
 
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::node::{Entropy, Purpose};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A broker on which replicas can be placed.
@@ -101,7 +101,7 @@ pub fn assign_replicas(
     }
 
     let ring = if with_rack == 0 { brokers.to_vec() } else { alternating_racks(brokers) };
-    let racks: BTreeSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect_set();
+    let racks: SortedSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect_set();
     // If no broker has a rack, treat all brokers as one rack, so that the rack check never skips a broker.
     let rack_count = racks.len().max(1);
     let entered = start.next(ring.len());
@@ -128,7 +128,7 @@ fn chain(
     replicas: usize,
 ) -> Vec<BrokerId> {
     let mut chosen = vec![ring[first].id];
-    let mut racks = BTreeSet::from([&ring[first].rack]);
+    let mut racks = SortedSet::from([&ring[first].rack]);
     let mut step = 0;
     while chosen.len() < replicas {
         // Choose a follower by counting forward from the first replica's broker in the circular broker list `ring`. The
@@ -146,7 +146,7 @@ fn chain(
 
 /// Orders brokers by taking one from each rack in turn, with racks sorted by name and their brokers by id.
 fn alternating_racks(brokers: &[BrokerMetadata]) -> Vec<BrokerMetadata> {
-    let mut by_rack: BTreeMap<&Option<Arc<str>>, Vec<&BrokerMetadata>> = BTreeMap::new();
+    let mut by_rack: SortedMap<&Option<Arc<str>>, Vec<&BrokerMetadata>> = SortedMap::new();
     for broker in brokers {
         by_rack.entry(&broker.rack).or_default().push(broker);
     }

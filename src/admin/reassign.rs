@@ -13,7 +13,7 @@ use super::tool::{
     Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,
     only, shown, unexpected,
 };
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::zookeeper::ZkError;
@@ -49,13 +49,13 @@ impl ReassignPartitions {
             Stage::Begin => {
                 self.validate(asks_for_brokers, era)?;
                 let topics: BTreeSet<Topic> =
-                    self.targets.keys().map(|partition| partition.topic).collect_set();
+                    self.targets.keys().map(|partition| partition.topic).collect_btree_set();
                 let reads = topics.iter().map(|topic| data_of(topic_path(*topic))).collect();
                 self.stage = Stage::Topics(topics.into_iter().collect());
                 Ok(Next::Ask(reads))
             }
             Stage::Topics(topics) => {
-                let mut existing = BTreeSet::new();
+                let mut existing = SortedSet::new();
                 for (topic, result) in std::mem::take(topics).into_iter().zip(outcome) {
                     let numbers = assignment(result);
                     existing.extend(
@@ -77,7 +77,7 @@ impl ReassignPartitions {
             }
             Stage::Brokers => {
                 let alive = broker_ids(names(only(outcome)));
-                let wanted: BTreeSet<BrokerId> = self.targets.values().flatten().copied().collect_set();
+                let wanted: BTreeSet<BrokerId> = self.targets.values().flatten().copied().collect_btree_set();
                 let unknown: Vec<BrokerId> = wanted.into_iter().filter(|id| !alive.contains(id)).collect();
                 if !unknown.is_empty() {
                     let message = "The proposed assignment contains non-existent brokerIDs";
@@ -155,6 +155,6 @@ impl ReassignPartitions {
 
 /// Returns the brokers that appear more than once in a replica list.
 fn duplicates(replicas: &[BrokerId]) -> BTreeSet<BrokerId> {
-    let mut seen = BTreeSet::new();
-    replicas.iter().copied().filter(|id| !seen.insert(*id)).collect_set()
+    let mut seen = SortedSet::new();
+    replicas.iter().copied().filter(|id| !seen.insert(*id)).collect_btree_set()
 }

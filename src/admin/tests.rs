@@ -1,8 +1,7 @@
 //! Tests of the operator's tools against ZooKeeper.
 
 use super::*;
-use crate::command::Command;
-use crate::command::{OperatorError, Placement};
+use crate::command::{Command, OperatorError, Placement};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};

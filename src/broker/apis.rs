@@ -83,7 +83,7 @@ impl Broker {
         ApiVersionsResponse {
             supported_features: supported
                 .map(|it| (it.name, it.min_supported_version..=it.max_supported_version))
-                .collect_map(),
+                .collect_btree_map(),
             finalized_features: image.features.clone(),
             finalized_features_epoch: Some(replayed),
         }

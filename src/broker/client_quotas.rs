@@ -14,7 +14,7 @@
 
 use super::Broker;
 use super::apis::RequestContext;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::common::client_quota::{ClientQuota, Limits};
 use crate::common::entity::{CLIENT_ID, QuotaEntity, USER};
 use crate::common::sasl::ANONYMOUS;
@@ -46,17 +46,17 @@ pub(in crate::broker) struct ClientQuotas {
     /// here.
     ever_set: Limits,
     /// The dynamic quotas, by the name under which they are stored ([`ClientQuota::entity`]).
-    entities: BTreeMap<Arc<str>, Limits>,
+    entities: SortedMap<Arc<str>, Limits>,
     /// The clients that have sent a request, by what they share a rate with.
-    clients: BTreeMap<RateKey, Client>,
+    clients: SortedMap<RateKey, Client>,
     /// Whether any of `entities` names a user.
     has_users: bool,
     /// The clients' requests that are being handled.
-    in_progress: BTreeMap<ReplyTo, InProgress>,
+    in_progress: SortedMap<ReplyTo, InProgress>,
     /// The sender, the thread time and the start time of the request that the broker receives next.
     next_request: Option<(NodeId, Micros, Time)>,
     /// The connections that wait for the end of a throttle time.
-    throttled: BTreeMap<ConnectionId, ThrottledChannel>,
+    throttled: SortedMap<ConnectionId, ThrottledChannel>,
 }
 
 /// The user and the client id of the clients that share a rate. A part is `None` if they may differ in it.
@@ -97,12 +97,12 @@ impl ClientQuotas {
             window: config.quotas.client_window(),
             static_default: config.quotas.client_defaults(),
             ever_set: config.quotas.client_defaults(),
-            entities: BTreeMap::new(),
-            clients: BTreeMap::new(),
+            entities: SortedMap::new(),
+            clients: SortedMap::new(),
             has_users: false,
-            in_progress: BTreeMap::new(),
+            in_progress: SortedMap::new(),
             next_request: None,
-            throttled: BTreeMap::new(),
+            throttled: SortedMap::new(),
         })
     }
 
@@ -142,7 +142,7 @@ impl ClientQuotas {
 
     /// Replaces the dynamic quotas. Kafka measures a kind of quota, for all clients, only once a quota of that kind is
     /// set. The measured rates of the kinds that were never set before are therefore reset to zero.
-    fn reconfigure(&mut self, entities: BTreeMap<Arc<str>, Limits>) {
+    fn reconfigure(&mut self, entities: SortedMap<Arc<str>, Limits>) {
         let in_use = self.entities.values().fold(self.ever_set, |all, limits| all.or(*limits));
         self.ever_set = in_use;
         for quota in ClientQuota::ALL.iter().filter(|quota| in_use.get(**quota).is_none()) {
@@ -296,7 +296,7 @@ impl super::DataPlane {
         let limits =
             |settings: &Settings| Limits::read(settings.iter().map(|(k, v)| (&**k, &**v)), self.era.release);
         let entities = self.stored.quotas().map(|(name, _, settings)| (name.clone(), limits(settings)));
-        let entities: BTreeMap<_, _> =
+        let entities: SortedMap<_, _> =
             entities.filter(|(_, limits)| *limits != Limits::default()).collect_map();
         let quotas = &mut self.replicas.client_quotas;
         if quotas.is_some() || !entities.is_empty() {

@@ -12,7 +12,7 @@ use super::apis::RequestContext;
 use super::control::ControlPlane;
 use super::groups::InternalTopic;
 use crate::admin::topic_name;
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::command::Placement;
 use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
 use crate::era::Era;
@@ -150,7 +150,7 @@ impl Broker {
         let all = metadata.topics.iter();
         all.flat_map(|topic| topic.partitions.iter().flatten().map(|state| (topic.topic, state)))
             .filter_map(|(topic, state)| of_partition(topic, state))
-            .collect_map()
+            .collect_btree_map()
     }
 
     /// Returns the response to a DescribeCluster request.
@@ -225,14 +225,14 @@ pub(super) fn describe_topic_partitions(
     if error.is_some() {
         return DescribeTopicPartitionsResponse { error, ..response };
     }
-    let ids: BTreeMap<&str, TopicId> =
+    let ids: SortedMap<&str, TopicId> =
         image.topic_ids.iter().map(|(topic, id)| (topic.name(), *id)).collect_map();
     if topics.is_empty() {
         topics = ids
             .keys()
             .filter(|name| access.is_none_or(|access| access.may_describe(name)))
             .map(|name| (*name).to_owned())
-            .collect_set();
+            .collect_btree_set();
     }
     let (first_topic, first_partition) = cursor.unwrap_or_default();
     let mut denied = Vec::new();

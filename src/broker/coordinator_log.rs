@@ -4,11 +4,12 @@
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::collections::SortedMap;
 use crate::coordinator::{BYTES_PER_STEP, End, Load, SMALL_PARTITION, Store};
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::node::Env;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 
 /// The batches that a coordinator of Kafka 4.0 or later has appended, and that are not committed yet.
@@ -16,12 +17,12 @@ use std::ops::Range;
 pub(super) struct AppendedBatches {
     topic: Topic,
     /// The ticket and the offsets of the batches of each partition, oldest first.
-    batches: BTreeMap<i32, VecDeque<(u64, Range<Offset>)>>,
+    batches: SortedMap<i32, VecDeque<(u64, Range<Offset>)>>,
 }
 
 impl AppendedBatches {
     pub fn new(topic: Topic) -> AppendedBatches {
-        AppendedBatches { topic, batches: BTreeMap::new() }
+        AppendedBatches { topic, batches: SortedMap::new() }
     }
 
     #[inline]

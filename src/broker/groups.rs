@@ -21,7 +21,7 @@ use crate::broker::apis::RequestContext;
 use crate::broker::coordinator_log::AppendedBatches;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::Owner;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::command::Placement;
 use crate::config::StoredSettings;
 use crate::era::Release;
@@ -89,7 +89,7 @@ impl Groups {
     }
 
     /// Tells the coordinator the cluster's `group.version` and the settings of its groups, if they have changed.
-    pub(super) fn set_cluster(&mut self, group_version: i16, settings: BTreeMap<Arc<str>, StoredSettings>) {
+    pub(super) fn set_cluster(&mut self, group_version: i16, settings: SortedMap<Arc<str>, StoredSettings>) {
         if self.cluster() != (group_version > 0, &settings) {
             self.make_mut().set_cluster(group_version > 0, settings);
         }
@@ -282,7 +282,7 @@ impl DataPlane {
         let replication_factor = self.era.rules.offsets_topic.replication_factor(alive, wanted)?;
         let placement = Placement::Counted { partitions, replication_factor };
         let settings = settings.into_iter().map(|(name, value)| (name.to_owned(), value));
-        Some((topic, placement, settings.collect_map()))
+        Some((topic, placement, settings.collect_btree_map()))
     }
 
     /// Returns the topic config entry that sets an internal topic's segment size to `bytes`.

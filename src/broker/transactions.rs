@@ -18,6 +18,7 @@ use crate::broker::txn_markers::MarkerAppends;
 use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
 use crate::client::{NetworkClient, Readiness};
+use crate::collections::SortedMap;
 use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -35,7 +36,6 @@ use crate::time::{Micros, Time};
 use crate::transaction::coordinator::TransactionCoordinator;
 use crate::transaction::markers::{Leads, Told};
 use crate::transaction::producer_ids::{ProducerIds, Wanted};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The default of `transaction.state.log.load.buffer.size`.
@@ -65,7 +65,7 @@ pub(super) struct Transactions {
     retry_at: Time,
     /// The brokers that recently rejected transaction markers. Each has the time of the next attempt, and the backoff
     /// to use if that attempt also fails.
-    refusing: BTreeMap<NodeId, (Time, Micros)>,
+    refusing: SortedMap<NodeId, (Time, Micros)>,
     /// The transaction markers that this broker is appending as a partition leader.
     pub appends: MarkerAppends,
     /// The requests that are waiting for the verification of their transaction.
@@ -79,7 +79,7 @@ impl Transactions {
             network: NetworkClient::between_brokers(config, era, Component::Transactions),
             sent: Vec::new(),
             retry_at: Time::NEVER,
-            refusing: BTreeMap::new(),
+            refusing: SortedMap::new(),
             appends: MarkerAppends::default(),
             verifications: Verifications::default(),
         }

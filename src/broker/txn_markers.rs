@@ -10,7 +10,7 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordSet;
@@ -21,15 +21,14 @@ use crate::messages::produce::Acks;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::node::{Env, ReplyTo};
 use crate::rules::late_marker::LateMarker;
-use std::collections::BTreeMap;
 
 /// The WriteTxnMarkers requests whose markers are being appended.
 #[derive(Clone, Default, Debug)]
 pub(super) struct MarkerAppends {
     tickets: u64,
     /// The transaction markers that are being appended, by the id of their append.
-    markers: BTreeMap<u64, Marker>,
-    requests: BTreeMap<u64, PendingRequest>,
+    markers: SortedMap<u64, Marker>,
+    requests: SortedMap<u64, PendingRequest>,
 }
 
 #[derive(Clone, Debug)]
@@ -101,7 +100,7 @@ impl DataPlane {
         let unknown = topics.filter(|topic| self.replicas.metadata.partitions_of(*topic).is_none());
         CompleteDescribeProducersResponse {
             partitions: partitions.collect(),
-            unknown_topics: unknown.collect_set(),
+            unknown_topics: unknown.collect_btree_set(),
         }
     }
 

@@ -7,11 +7,11 @@
 //! batch of an earlier transaction. The producer must then abort.
 
 use crate::broker::replica::partition::Partition;
+use crate::collections::SortedMap;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::log::batch::BatchHeader;
 use crate::node::Env;
 use crate::rules::verified_sequence::VerifiedSequence;
-use std::collections::BTreeMap;
 
 /// A producer's attempts to start a transaction in a partition.
 #[derive(Copy, Clone, Debug)]
@@ -30,7 +30,7 @@ struct Attempts {
 
 /// The attempts to start a transaction, by partition and producer id.
 #[derive(Clone, Default, Debug)]
-pub(super) struct VerifiedSequences(BTreeMap<(TopicPartition, i64), Attempts>);
+pub(super) struct VerifiedSequences(SortedMap<(TopicPartition, i64), Attempts>);
 
 impl VerifiedSequences {
     /// Records a batch whose verification starts. `has_own_epoch` is true with `transaction.version` 2.

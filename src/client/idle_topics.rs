@@ -4,11 +4,11 @@
 //! up to `max.block.ms`. The Kafka release determines when a topic's idle time starts, and which Metadata response
 //! removes the topic (see `rules::idle_topic`).
 
+use crate::collections::SortedMap;
 use crate::ids::Topic;
 use crate::node::Env;
 use crate::rules::idle_topic::IdleTopic;
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// How long a producer keeps the metadata of an unused topic, in releases without `metadata.max.idle.ms`
 /// (`TOPIC_EXPIRY_MS`).
@@ -19,7 +19,7 @@ const TOPIC_EXPIRY: Micros = Micros::from_millis(300_000);
 pub(super) struct IdleTopics {
     rule: IdleTopic,
     max_idle: Micros,
-    topics: BTreeMap<Topic, Expiry>,
+    topics: SortedMap<Topic, Expiry>,
 }
 
 /// Specifies when a producer removes a topic from its metadata if it sends no more records to that topic.
@@ -42,7 +42,7 @@ impl IdleTopics {
     /// Creates the tracker of a producer's idle topics. `max_idle` is `metadata.max.idle.ms`, in releases that have the
     /// setting.
     pub(super) fn new(rule: IdleTopic, max_idle: Option<Micros>) -> IdleTopics {
-        IdleTopics { rule, max_idle: max_idle.unwrap_or(TOPIC_EXPIRY), topics: BTreeMap::new() }
+        IdleTopics { rule, max_idle: max_idle.unwrap_or(TOPIC_EXPIRY), topics: SortedMap::new() }
     }
 
     /// Called when the producer sends to a topic. Restarts the count of how long the topic has been unused. Returns

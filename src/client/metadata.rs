@@ -21,6 +21,7 @@
 use super::backoff::ExponentialBackoff;
 use super::idle_topics::IdleTopics;
 use super::topic_pattern::TopicPattern;
+use crate::collections::SortedMap;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
@@ -83,7 +84,7 @@ pub struct Metadata {
     /// The known brokers and their nodes, sorted by broker id.
     brokers: Vec<(BrokerId, NodeId)>,
     /// The topics whose metadata the client requests, each with its partition count if that is known.
-    topics: BTreeMap<Topic, Option<i32>>,
+    topics: SortedMap<Topic, Option<i32>>,
     /// The topic ids from the last Metadata response.
     topic_ids: BTreeMap<Topic, TopicId>,
     /// The topics that the client may not describe, according to the last response.
@@ -99,7 +100,7 @@ pub struct Metadata {
     pattern: Option<TopicPattern>,
     partitions: PartitionMap<KnownPartition>,
     /// The racks of the replicas of each partition, if any broker has a rack.
-    racks: BTreeMap<TopicPartition, Vec<Option<Arc<str>>>>,
+    racks: SortedMap<TopicPartition, Vec<Option<Arc<str>>>>,
     /// Whether a metadata update has been requested.
     requested: bool,
     /// Whether a topic has been added since the last Metadata request.
@@ -131,13 +132,13 @@ impl Metadata {
             rule: era.rules.metadata_epochs,
             overtaken: era.rules.overtaken_metadata,
             rebootstrap_epoch: era.rules.rebootstrap_epoch,
-            racks: BTreeMap::new(),
+            racks: SortedMap::new(),
             back_off,
             max_age,
             nodes: bootstrap,
             bootstrap: None,
             brokers: Vec::new(),
-            topics: BTreeMap::new(),
+            topics: SortedMap::new(),
             topic_ids: BTreeMap::new(),
             denied: Vec::new(),
             awaits_topics: false,
@@ -245,7 +246,7 @@ impl Metadata {
 
     /// Adds a topic to the client's metadata requests. A new topic triggers an update at once.
     pub fn want(&mut self, topic: Topic) {
-        if let std::collections::btree_map::Entry::Vacant(entry) = self.topics.entry(topic) {
+        if let crate::collections::map::Entry::Vacant(entry) = self.topics.entry(topic) {
             entry.insert(None);
             self.new_topics = true;
         }

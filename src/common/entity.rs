@@ -4,7 +4,7 @@
 //!
 //! Internal: not covered by the compatibility promise.
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
@@ -25,11 +25,11 @@ pub const CLIENT_ID: &str = "client-id";
 pub(crate) const IP: &str = "ip";
 
 /// The settings that change in each entity. `None` removes a setting.
-pub(crate) type EntityChanges = BTreeMap<Arc<str>, BTreeMap<String, Option<String>>>;
+pub(crate) type EntityChanges = SortedMap<Arc<str>, BTreeMap<String, Option<String>>>;
 
 /// The clients that a quota applies to (`ClientQuotaEntity`): a name for each entity type, or `None` for its default.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct QuotaEntity(pub BTreeMap<Arc<str>, Option<Arc<str>>>);
+pub struct QuotaEntity(pub SortedMap<Arc<str>, Option<Arc<str>>>);
 
 impl QuotaEntity {
     /// Creates the entity with these types and names.

@@ -80,8 +80,12 @@ impl Request {
                 let operation =
                     |value: Option<String>| value.map_or(ConfigOperation::Delete, ConfigOperation::Set);
                 let operations = request.settings.into_iter().map(|(name, value)| (name, operation(value)));
-                CompleteIncrementalAlterConfigsRequest::new(request.resource, operations.collect_map(), false)
-                    .into()
+                CompleteIncrementalAlterConfigsRequest::new(
+                    request.resource,
+                    operations.collect_btree_map(),
+                    false,
+                )
+                .into()
             }
             Request::ElectLeaders(request) => {
                 let named = Some(request.partitions).filter(|partitions| !partitions.is_empty());
@@ -108,7 +112,7 @@ fn new_topic(request: CreateTopicsRequest) -> NewTopic {
         Placement::Assigned(all) if all.is_empty() => NewTopic::new(0, 0),
         Placement::Assigned(all) => {
             let assignment =
-                all.into_iter().map(|(number, assigned)| (number, assigned.replicas)).collect_map();
+                all.into_iter().map(|(number, assigned)| (number, assigned.replicas)).collect_btree_map();
             NewTopic { assignment, ..NewTopic::new(-1, -1) }
         }
     };

@@ -241,7 +241,7 @@ settings! {
         security: super::SecurityConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
         topic_defaults_without_synonyms: Arc::new(TopicConfig::of_broker_without_synonyms(values)?),
-        given: Arc::new(values.all_given().iter().cloned().collect_map()),
+        given: Arc::new(values.all_given().iter().cloned().collect_btree_map()),
     }
 }
 

@@ -13,10 +13,9 @@
 //! Left out: importance, documentation, and validators that exist only as code or that list protocol versions.
 
 use super::ConfigKind;
-use crate::collections::SharedSort;
+use crate::collections::{SharedSort, SortedSet};
 use crate::era::{Release, ReleaseRange};
 use crate::messages::describe_configs::ConfigType;
-use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 /// The releases that remove the repeated elements of a list, and have their own error for an empty one (KIP-1161).
@@ -416,7 +415,7 @@ impl Definition {
             ValueType::List => {
                 // The lists of throttled replicas have a validator of their own, which keeps repeated elements.
                 let keeps_repeats = !release.is_in(CHECKS_LISTS) || self.lists_replicas();
-                let mut seen = BTreeSet::new();
+                let mut seen = SortedSet::new();
                 let elements = text.split(',').map(str::trim).filter(|it| keeps_repeats || seen.insert(*it));
                 elements.collect::<Vec<_>>().join(",")
             }

@@ -9,11 +9,10 @@ use super::{
     BrokerConfig, ConfigKind, DefaultValue, Definition, Reconfiguration, StoredSettings, TopicConfig,
     has_dynamic_broker_settings, names, reconfiguration,
 };
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::era::Era;
 use crate::messages::describe_configs::{ConfigEntry, ConfigSource, ConfigSynonym, ConfigType};
 use crate::time::Micros;
-use std::collections::BTreeSet;
 
 /// The broker settings that provide the same value, in order of precedence (`brokerConfigSynonyms`).
 const SYNONYMS: &[&[&str]] = &[
@@ -44,7 +43,7 @@ impl<'a> ConfigDescriber<'a> {
         topic_defaults: &TopicConfig,
     ) -> ConfigDescriber<'a> {
         let mut fixed: StoredSettings =
-            config.given.iter().map(|(name, value)| (name.clone(), value.clone())).collect_map();
+            config.given.iter().map(|(name, value)| (name.clone(), value.clone())).collect_btree_map();
         fixed.insert("broker.id".to_owned(), config.id.to_string());
         fixed.insert("log.dirs".to_owned(), config.log_dirs.paths.join(","));
         if is_kraft {
@@ -156,8 +155,8 @@ impl<'a> ConfigDescriber<'a> {
     }
 
     /// Returns the names of the release's public settings, and of the settings in `set`.
-    fn listed<'s>(&self, kind: ConfigKind, set: impl Iterator<Item = &'s String>) -> BTreeSet<&'s str> {
-        let mut listed: BTreeSet<&str> = set.map(String::as_str).collect_set();
+    fn listed<'s>(&self, kind: ConfigKind, set: impl Iterator<Item = &'s String>) -> SortedSet<&'s str> {
+        let mut listed: SortedSet<&str> = set.map(String::as_str).collect_set();
         for name in names(kind, self.era) {
             if !is_internal(name, self.era.release) {
                 listed.insert(name);

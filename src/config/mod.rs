@@ -226,6 +226,7 @@ pub fn is_secret(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::collections::SortedSet;
     use crate::ids::BrokerId;
     use crate::messages::produce::Acks;
     use crate::time::Micros;
@@ -385,7 +386,7 @@ mod tests {
             let listed = match kind {
                 ConfigKind::Broker => broker::effective()
                     .filter(|name| !is_passed_on(kind, name))
-                    .collect::<std::collections::BTreeSet<_>>()
+                    .collect::<SortedSet<_>>()
                     .len(),
                 ConfigKind::Topic => topic::TOPIC_SETTINGS.len(),
                 // Subtract the two duplicates in each client's list of setting names. `retry.backoff.ms` and

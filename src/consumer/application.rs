@@ -20,6 +20,7 @@
 mod exceptions;
 
 use super::work::{RecordRange, Work};
+use crate::collections::SortedMap;
 #[doc(hidden)]
 pub use crate::common::ApplicationBehaviour;
 pub use crate::common::{AfterException, Commits, Processing};
@@ -83,7 +84,7 @@ pub struct Application {
     /// Whether `close` has begun to commit the offsets of all polled records, processed or not.
     commits_on_close: bool,
     /// How often each record has thrown.
-    exceptions: BTreeMap<(TopicPartition, Offset), u32>,
+    exceptions: SortedMap<(TopicPartition, Offset), u32>,
     /// The time of the last call to `poll`.
     polled_at: Time,
     /// The offset to which the application last sought in each partition, to retry a record.
@@ -105,7 +106,7 @@ impl Application {
             processed_to: BTreeMap::new(),
             has_flushed: false,
             commits_on_close: false,
-            exceptions: BTreeMap::new(),
+            exceptions: SortedMap::new(),
             polled_at: now,
             retried_from: BTreeMap::new(),
         };

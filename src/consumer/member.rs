@@ -508,6 +508,6 @@ impl Consumer {
         let racks = |topic, partition| self.client.metadata.racks_of(TopicPartition { topic, partition });
         known
             .map(|(topic, count)| (topic, (0..count).map(|partition| racks(topic, partition)).collect()))
-            .collect_map()
+            .collect_btree_map()
     }
 }

@@ -30,6 +30,7 @@ mod reconciliation;
 
 use super::assignor::{Assignor, AssignorState, NO_GENERATION, RebalanceProtocol, protocol_of};
 pub use super::rebalance_event::RebalanceEvent;
+use crate::collections::SortedMap;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
@@ -42,7 +43,6 @@ use consumer_protocol::ConsumerProtocol;
 pub use consumer_protocol::{FencedEpoch, MemberState};
 pub(super) use fencing::FencedPolls;
 use fencing::Fencing;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 type Name = Arc<str>;
@@ -142,7 +142,7 @@ pub struct Membership {
     assigned: Vec<TopicPartition>,
     /// The partitions that the member owned before it started to rejoin.
     had: Vec<TopicPartition>,
-    assignor_states: BTreeMap<Name, AssignorState>,
+    assignor_states: SortedMap<Name, AssignorState>,
     /// On the group leader, all topics that the group subscribes to, whether or not they exist (`groupSubscription`).
     group_topics: Option<Vec<Topic>>,
     /// On the group leader, the topic metadata that the last assignment was computed from (`assignmentSnapshot`).
@@ -185,7 +185,7 @@ impl Membership {
             poll_ends_at: Time::NEVER,
             assigned: Vec::new(),
             had: Vec::new(),
-            assignor_states: BTreeMap::new(),
+            assignor_states: SortedMap::new(),
             group_topics: None,
             assignment_snapshot: None,
             topics_differ: false,

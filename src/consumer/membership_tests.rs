@@ -2,10 +2,12 @@
 //! messages.
 
 use super::*;
+use crate::collections::SortedMap;
 use crate::consumer::assignor::{PartitionRacks, Subscription, validate_cooperative};
 use crate::group::metadata::GroupState;
 use crate::group::tests::{Bench, GROUP};
 use crate::messages::Response;
+use std::collections::BTreeMap;
 
 /// The interval at which every member polls, in milliseconds.
 const TURN: i64 = 100;
@@ -15,7 +17,7 @@ struct World {
     members: Vec<Membership>,
     /// For each member, whether it is calling `poll`. A member that is not calling `poll` is busy processing records.
     polls: Vec<bool>,
-    sent: BTreeMap<u32, (usize, ApiKey)>,
+    sent: SortedMap<u32, (usize, ApiKey)>,
     topics: PartitionRacks,
     events: Vec<(usize, RebalanceEvent)>,
 }
@@ -44,7 +46,7 @@ impl World {
             bench: Bench::of(release),
             members: Vec::new(),
             polls: Vec::new(),
-            sent: BTreeMap::new(),
+            sent: SortedMap::new(),
             topics: BTreeMap::from([(Topic::new("t"), vec![vec![None]; partitions])]),
             events: Vec::new(),
         }

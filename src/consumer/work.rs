@@ -4,10 +4,11 @@
 //! A thread that finishes a record takes the next one immediately. With several threads, a later record can finish
 //! before an earlier one.
 
+use crate::collections::SortedSet;
 pub use crate::common::RecordRange;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// A consumed record that one of the application's threads is processing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -25,7 +26,7 @@ pub struct Work {
     /// If processing times vary: the longest time, and the seed from which each record's time is derived.
     pub(super) variation: Option<(Micros, u64)>,
     /// The records whose processing will end with an exception.
-    pub(super) throwing: BTreeSet<(TopicPartition, Offset)>,
+    pub(super) throwing: SortedSet<(TopicPartition, Offset)>,
     /// The record that has just thrown. No further record is started until the application has handled it.
     pub(super) thrown: Option<(TopicPartition, Offset)>,
 }
@@ -158,7 +159,7 @@ mod tests {
         let mut work = Work { variation: Some((Micros(1000), 7)), ..Work::default() };
         work.add(range(0, 200));
         work.begin(Time(0), Micros(10), 1);
-        let (end, mut now, mut times) = (work.ends_at(Time(0), Micros(10)), Time(0), BTreeSet::new());
+        let (end, mut now, mut times) = (work.ends_at(Time(0), Micros(10)), Time(0), SortedSet::new());
         while work.next_done_at() != Time::NEVER {
             times.insert(work.next_done_at().since(now).0);
             now = work.next_done_at();

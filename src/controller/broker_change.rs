@@ -25,7 +25,7 @@ use super::{
     DeletionStep, Event, KafkaController, MetadataScope, PartitionStep, ReassignmentStep, ReplicaStep, Step,
     failover,
 };
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
@@ -45,7 +45,7 @@ pub(super) enum BrokerStep {
     /// Compare the broker znodes that were just read from ZooKeeper with the controller's set of live brokers.
     Read(Vec<BrokerId>),
     /// Add these newly registered brokers to the controller's set of live brokers.
-    AddLive(BTreeMap<BrokerId, LiveBroker>),
+    AddLive(SortedMap<BrokerId, LiveBroker>),
     /// Remove these brokers, which are gone or have a new broker epoch, from the live brokers.
     RemoveLive(Vec<BrokerId>),
     /// Handle the startup of these brokers, as Kafka's controller does in `onBrokerStartup`.
@@ -103,9 +103,9 @@ impl KafkaController {
         }
     }
 
-    fn brokers_read(&mut self, registered: BTreeMap<BrokerId, LiveBroker>, w: &mut Work<'_, '_>) {
-        let epochs = |brokers: &BTreeMap<BrokerId, LiveBroker>| -> BTreeMap<BrokerId, BrokerEpoch> {
-            brokers.iter().map(|(broker, live)| (*broker, live.epoch)).collect_map()
+    fn brokers_read(&mut self, registered: SortedMap<BrokerId, LiveBroker>, w: &mut Work<'_, '_>) {
+        let epochs = |brokers: &SortedMap<BrokerId, LiveBroker>| -> BTreeMap<BrokerId, BrokerEpoch> {
+            brokers.iter().map(|(broker, live)| (*broker, live.epoch)).collect_btree_map()
         };
         let changes =
             self.era.rules.broker_bounce.compare(&epochs(&self.context.brokers), &epochs(&registered));
@@ -184,7 +184,7 @@ impl KafkaController {
             .into_iter()
             .map(|replica| replica.partition.topic)
             .filter(|topic| self.context.is_queued_for_deletion(*topic))
-            .collect_set();
+            .collect_btree_set();
         if !topics.is_empty() {
             steps.push(Step::Deletion(DeletionStep::ResumeFor(topics.into_iter().collect())));
         }

@@ -11,13 +11,14 @@
 //! Left out: `reconnect.backoff.ms` (the controller sets it to 0).
 
 use super::Settings;
+use crate::collections::SortedMap;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::{Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env};
 use crate::note::{ControllerNote, Note};
 use crate::time::{Micros, Time};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// How long a `RequestSendThread` backs off before it retries.
 const BACK_OFF: Micros = Micros::from_millis(100);
@@ -52,7 +53,7 @@ pub(super) struct Channels {
     calls: u64,
     connect_timeout: Micros,
     request_timeout: Micros,
-    brokers: BTreeMap<BrokerId, BrokerChannel>,
+    brokers: SortedMap<BrokerId, BrokerChannel>,
     /// The earliest deadline of any of the controller's broker connections. Cached, because the simulator reads it
     /// after every event on the broker and it rarely changes.
     earliest: Option<Time>,
@@ -67,7 +68,7 @@ impl Channels {
             calls: 0,
             connect_timeout: settings.connect_timeout,
             request_timeout: settings.request_timeout,
-            brokers: BTreeMap::new(),
+            brokers: SortedMap::new(),
             earliest: None,
         }
     }

@@ -5,7 +5,7 @@
 
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
@@ -51,7 +51,7 @@ pub(super) struct ControllerContext {
     /// The znode version of `/controller_epoch` after this controller wrote it.
     pub epoch_version: ZkVersion,
     /// The registered brokers, including those that are shutting down (`liveOrShuttingDownBrokerIds`).
-    pub brokers: BTreeMap<BrokerId, LiveBroker>,
+    pub brokers: SortedMap<BrokerId, LiveBroker>,
     /// The brokers that have requested a controlled shutdown and are still registered.
     pub shutting_down: BTreeSet<BrokerId>,
     /// All topics in the cluster.
@@ -59,19 +59,19 @@ pub(super) struct ControllerContext {
     /// The id of each topic (KIP-516). The ids are not sent to brokers before 2.8.
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// The replica assignment of each partition.
-    pub assignments: BTreeMap<TopicPartition, ReplicaAssignment>,
+    pub assignments: SortedMap<TopicPartition, ReplicaAssignment>,
     /// The outdated leader epochs that the controller sends in UpdateMetadata during partition reassignments. Up to
     /// Kafka 2.3, when a reassignment bumps a partition's leader epoch, UpdateMetadata still carries the previous epoch
     /// (rule `moving-epoch`).
-    pub metadata_epochs: BTreeMap<TopicPartition, LeaderEpoch>,
+    pub metadata_epochs: SortedMap<TopicPartition, LeaderEpoch>,
     /// The leader and ISR of each partition. A partition without an entry has never had a leader.
-    pub leadership: BTreeMap<TopicPartition, Leadership>,
+    pub leadership: SortedMap<TopicPartition, Leadership>,
     /// The state of each partition. A missing entry means `NonExistentPartition`.
-    pub partition_states: BTreeMap<TopicPartition, PartitionState>,
+    pub partition_states: SortedMap<TopicPartition, PartitionState>,
     /// The state of each replica. A missing entry means `NonExistentReplica`.
-    pub replica_states: BTreeMap<PartitionAndReplica, ReplicaState>,
+    pub replica_states: SortedMap<PartitionAndReplica, ReplicaState>,
     /// Replicas on failed log directories of live brokers.
-    pub offline_dirs: BTreeMap<BrokerId, BTreeSet<TopicPartition>>,
+    pub offline_dirs: SortedMap<BrokerId, BTreeSet<TopicPartition>>,
     /// The target replicas of each partition that is being reassigned.
     pub being_reassigned: BTreeMap<TopicPartition, Vec<BrokerId>>,
     /// Topics in `/admin/delete_topics`.
@@ -165,7 +165,7 @@ impl ControllerContext {
             .iter()
             .filter(|(partition, _)| partition.topic == changed.topic)
             .map(|(partition, assignment)| (partition.partition, assignment.clone()))
-            .collect_map();
+            .collect_btree_map();
         assignments.insert(changed.partition, to.clone());
         assignments
     }

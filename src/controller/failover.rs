@@ -21,7 +21,7 @@ use super::{
     DeletionStep, KafkaController, MetadataScope, PartitionStep, PreferredStep, ReassignmentStep,
     ReplicaStep, Step,
 };
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::{ControllerNote, Note};
@@ -31,7 +31,6 @@ use crate::zookeeper::znode::{
     BROKER_IDS, DELETE_TOPICS, ISR_CHANGES, LOG_DIR_EVENTS, PREFERRED_REPLICA_ELECTION, REASSIGN_PARTITIONS,
     TOPICS, ZnodeData, broker_path, state_path, topic_path,
 };
-use std::collections::BTreeMap;
 
 /// The delay between a controller's election and its first check for leader imbalance.
 const FIRST_REBALANCE: Micros = Micros::from_millis(5_000);
@@ -106,7 +105,7 @@ impl KafkaController {
             FailoverStep::TopicsListed => {
                 let topics: Vec<Topic> =
                     calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect();
-                self.context.topics = topics.iter().copied().collect_set();
+                self.context.topics = topics.iter().copied().collect_btree_set();
                 let reads = topics.iter().map(|topic| calls::get(topic_path(*topic), true)).collect();
                 self.submit(reads, then(FailoverStep::TopicsRead(topics)), w);
             }
@@ -222,7 +221,7 @@ pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>
 }
 
 /// Returns the live brokers: those brokers in `ids` whose znode still existed when the controller read it.
-pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> BTreeMap<BrokerId, LiveBroker> {
+pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> SortedMap<BrokerId, LiveBroker> {
     let live = |(broker, read): (&BrokerId, _)| match calls::data(read) {
         Some((ZnodeData::Broker { node, rack, .. }, stat)) => {
             Some((*broker, LiveBroker { node: *node, rack: rack.clone(), epoch: BrokerEpoch(stat.czxid) }))

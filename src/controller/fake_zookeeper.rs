@@ -1,12 +1,13 @@
 //! An in-memory znode tree with watches, which executes the controller's ZooKeeper operations in tests.
 
 use super::calls::Submit;
+use crate::collections::SortedMap;
 use crate::ids::ZkVersion;
 use crate::messages::zookeeper::{Op, OpResult, SessionId, Stat, WatchEvent, WatchKind, ZkError};
 use crate::node::Env;
 use crate::zookeeper::session::{Outcome, Ticket};
 use crate::zookeeper::znode::{self, PERSISTENT_PATHS, ZnodeData};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 #[derive(Clone, Debug)]
 pub(super) enum Delivery {
@@ -17,7 +18,7 @@ pub(super) enum Delivery {
 /// A fake ZooKeeper for tests: an in-memory tree of znodes whose only session belongs to the controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeZooKeeper {
-    nodes: BTreeMap<String, (ZnodeData, Stat)>,
+    nodes: SortedMap<String, (ZnodeData, Stat)>,
     data_watches: BTreeSet<String>,
     child_watches: BTreeSet<String>,
     zxid: i64,

@@ -67,7 +67,7 @@ impl KafkaController {
         let partitions = decisions.iter().map(|decision| decision.partition);
         let ops: Vec<Op> = match which {
             StateZnodes::OfTopics => {
-                let topics: BTreeSet<Topic> = partitions.map(|partition| partition.topic).collect_set();
+                let topics: BTreeSet<Topic> = partitions.map(|partition| partition.topic).collect_btree_set();
                 topics
                     .into_iter()
                     .map(|topic| create(znode::partitions_path(topic), ZnodeData::Empty))

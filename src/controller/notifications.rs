@@ -62,7 +62,7 @@ impl KafkaController {
                     Some((ZnodeData::IsrChange(partitions), _)) => Some(partitions.to_vec()),
                     _ => None,
                 });
-                let partitions: BTreeSet<TopicPartition> = named.flatten().collect_set();
+                let partitions: BTreeSet<TopicPartition> = named.flatten().collect_btree_set();
                 let partitions: Vec<TopicPartition> = partitions.into_iter().collect();
                 let reads = partitions.iter().map(|partition| self.read_state(*partition)).collect();
                 self.submit(reads, then(NotificationStep::StatesRead(partitions, paths)), w);
@@ -89,7 +89,7 @@ impl KafkaController {
                     Some((ZnodeData::LogDirEvent(broker), _)) => Some(*broker),
                     _ => None,
                 });
-                let brokers: BTreeSet<BrokerId> = named.collect_set();
+                let brokers: BTreeSet<BrokerId> = named.collect_btree_set();
                 let brokers: Vec<BrokerId> = brokers.into_iter().collect();
                 let replicas = self.context.replicas_on(&brokers);
                 self.next(vec![

@@ -24,7 +24,7 @@ use super::context::Leadership;
 use super::election::{Elected, ElectionInput, Strategy};
 use super::new_partitions::StateZnodes;
 use super::{KafkaController, Step};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 pub use crate::common::PartitionState;
 use crate::ids::{BrokerId, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -33,7 +33,6 @@ use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{self, ZnodeData};
 use PartitionState::{NewPartition, NonExistentPartition, OfflinePartition, OnlinePartition};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// A new leader and ISR for a partition, which is to be written to ZooKeeper.
 #[derive(Clone, Debug)]
@@ -175,7 +174,7 @@ impl KafkaController {
         w: &mut Work<'_, '_>,
     ) {
         let mut held = Vec::new();
-        let mut topics = BTreeSet::new();
+        let mut topics = SortedSet::new();
         for (partition, read) in partitions.into_iter().zip(&outcome) {
             match self.state_to_change(read) {
                 Ok(leadership) => {
@@ -188,7 +187,7 @@ impl KafkaController {
             }
         }
         if topics.is_empty() {
-            self.hold_elections(held, strategy, &BTreeMap::new(), w);
+            self.hold_elections(held, strategy, &SortedMap::new(), w);
         } else {
             let topics: Vec<Topic> = topics.into_iter().collect();
             let reads =
@@ -237,7 +236,7 @@ impl KafkaController {
         &mut self,
         held: Vec<(TopicPartition, Leadership)>,
         strategy: Strategy,
-        unclean: &BTreeMap<Topic, bool>,
+        unclean: &SortedMap<Topic, bool>,
         w: &mut Work<'_, '_>,
     ) {
         let mut decisions = Vec::new();

@@ -16,12 +16,12 @@ use super::calls::{self, Work};
 use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::{Event, KafkaController, PartitionStep, Step};
+use crate::collections::SortedMap;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{PREFERRED_REPLICA_ELECTION, ZnodeData};
-use std::collections::BTreeMap;
 
 /// The next step in a preferred leader election.
 #[derive(Clone, Debug)]
@@ -92,7 +92,7 @@ impl KafkaController {
         if !self.era.rules.rebalance_while_moving.elects(self.context.being_reassigned.len()) {
             return;
         }
-        let mut by_preferred: BTreeMap<BrokerId, (usize, Vec<TopicPartition>)> = BTreeMap::new();
+        let mut by_preferred: SortedMap<BrokerId, (usize, Vec<TopicPartition>)> = SortedMap::new();
         for (partition, assignment) in &self.context.assignments {
             let Some(preferred) = assignment.replicas.first() else { continue };
             if self.context.is_queued_for_deletion(partition.topic) {

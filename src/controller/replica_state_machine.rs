@@ -27,6 +27,7 @@ use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
 use super::partition_state_machine::LeaderAndIsrUpdate;
 use super::{KafkaController, Step};
+use crate::collections::SortedMap;
 pub use crate::common::ReplicaState;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
@@ -38,7 +39,6 @@ use ReplicaState::{
     NewReplica, NonExistentReplica, OfflineReplica, OnlineReplica, ReplicaDeletionIneligible,
     ReplicaDeletionStarted, ReplicaDeletionSuccessful,
 };
-use std::collections::BTreeMap;
 
 /// The next step in a replica state change.
 #[derive(Clone, Debug)]
@@ -87,7 +87,7 @@ impl KafkaController {
     ) {
         let may_change =
             |replica: &PartitionAndReplica| target.may_follow(self.context.replica_state(*replica));
-        let mut by_broker: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+        let mut by_broker: SortedMap<BrokerId, Vec<TopicPartition>> = SortedMap::new();
         for replica in replicas.into_iter().filter(may_change) {
             by_broker.entry(replica.replica).or_default().push(replica.partition);
         }

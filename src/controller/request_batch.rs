@@ -13,13 +13,14 @@
 use super::KafkaController;
 use super::calls::Work;
 use super::context::{ControllerContext, Leadership, LiveBroker};
+use crate::collections::SortedMap;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::Request;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
 use crate::messages::stop_replica::{StopReplicaPartition, StopReplicaRequest};
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::zookeeper::znode::ReplicaAssignment;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// `LeaderAndIsr.LeaderDuringDelete`: the special leader id that the metadata shows for a partition that is being
@@ -32,10 +33,10 @@ const EPOCH_DURING_DELETE: LeaderEpoch = LeaderEpoch(-2);
 /// The control requests that have been batched and not sent yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RequestBatch {
-    leader_and_isr: BTreeMap<BrokerId, BTreeMap<TopicPartition, LeaderAndIsrPartition>>,
-    stop_replica: BTreeMap<BrokerId, Vec<StopReplicaPartition>>,
+    leader_and_isr: SortedMap<BrokerId, SortedMap<TopicPartition, LeaderAndIsrPartition>>,
+    stop_replica: SortedMap<BrokerId, Vec<StopReplicaPartition>>,
     metadata_to: BTreeSet<BrokerId>,
-    metadata: BTreeMap<TopicPartition, LeaderAndIsrPartition>,
+    metadata: SortedMap<TopicPartition, LeaderAndIsrPartition>,
 }
 
 /// The partitions to include in an UpdateMetadata request.

@@ -118,7 +118,7 @@ impl KafkaController {
     /// cannot be deleted because deletion is disabled.
     pub(super) fn load_deletions(&mut self, listed: &Result<OpResult, ZkError>) -> Vec<Topic> {
         let topics: BTreeSet<Topic> =
-            calls::children(listed).iter().map(|name| Topic::new(name)).collect_set();
+            calls::children(listed).iter().map(|name| Topic::new(name)).collect_btree_set();
         let down = |replica: &PartitionAndReplica| {
             !self.context.is_online(replica.replica, replica.partition)
                 || self.context.being_reassigned.contains_key(&replica.partition)
@@ -128,7 +128,7 @@ impl KafkaController {
         if !self.settings.delete_topic_enable {
             return topics.into_iter().collect();
         }
-        self.context.deletion_ineligible = held_up.filter(|topic| topics.contains(topic)).collect_set();
+        self.context.deletion_ineligible = held_up.filter(|topic| topics.contains(topic)).collect_btree_set();
         self.context.topics_to_delete = topics;
         Vec::new()
     }

@@ -43,7 +43,7 @@ impl KafkaController {
             TopicStep::Load => self.submit(vec![calls::list(TOPICS)], Step::Topics(TopicStep::Listed), w),
             TopicStep::Listed => {
                 let topics: BTreeSet<Topic> =
-                    calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect_set();
+                    calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect_btree_set();
                 let new: Vec<Topic> = topics.difference(&self.context.topics).copied().collect();
                 let gone: Vec<Topic> = self.context.topics.difference(&topics).copied().collect();
                 for topic in gone {

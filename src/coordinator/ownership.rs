@@ -1,8 +1,9 @@
 //! The partitions of an internal topic that a coordinator owns, and whether it has loaded them.
 
 use super::Load;
+use crate::collections::SortedMap;
+use crate::collections::map::Entry;
 use crate::time::Time;
-use std::collections::btree_map::{BTreeMap, Entry};
 
 /// Whether a coordinator has loaded a partition of its internal topic, such as `__consumer_offsets`, and serves
 /// requests for it.
@@ -40,14 +41,14 @@ impl LoadState {
 /// type of the coordinator epoch. It is `()` if the coordinator does not track an epoch.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnedPartitions<Epoch> {
-    partitions: BTreeMap<i32, (LoadState, Epoch)>,
+    partitions: SortedMap<i32, (LoadState, Epoch)>,
     /// The coordinator's progress in the partition that it is currently loading, if any.
     load: Option<Box<Load>>,
 }
 
 impl<Epoch: Copy> OwnedPartitions<Epoch> {
     pub fn new() -> Self {
-        OwnedPartitions { partitions: BTreeMap::new(), load: None }
+        OwnedPartitions { partitions: SortedMap::new(), load: None }
     }
 
     /// Makes the coordinator the owner of a partition of its internal topic, which it must then load. Returns false if

@@ -1,7 +1,8 @@
 //! A coordinator's map of transactional ids, which knows which entries have changed. The simulator's timeline uses that
 //! to examine only those entries after an event.
 
-use std::collections::btree_map::{BTreeMap, Entry};
+use crate::collections::SortedMap;
+use crate::collections::map::Entry;
 use std::ops::{Bound, Deref};
 use std::sync::Arc;
 
@@ -13,9 +14,9 @@ use std::sync::Arc;
 #[derive(Clone, Default, Debug)]
 pub struct Revisions {
     /// The revision of the latest change to each entry, including entries that were removed.
-    by_name: BTreeMap<Arc<str>, u64>,
+    by_name: SortedMap<Arc<str>, u64>,
     /// The same pairs, by revision.
-    by_revision: BTreeMap<u64, Arc<str>>,
+    by_revision: SortedMap<u64, Arc<str>>,
 }
 
 impl Revisions {
@@ -41,18 +42,18 @@ impl Revisions {
 /// A map by name that counts every mutable access to an entry as a change.
 #[derive(Clone, Debug)]
 pub(crate) struct RevisedMap<V> {
-    entries: BTreeMap<Arc<str>, V>,
+    entries: SortedMap<Arc<str>, V>,
     revisions: Revisions,
 }
 
 impl<V> Default for RevisedMap<V> {
     fn default() -> Self {
-        RevisedMap { entries: BTreeMap::new(), revisions: Revisions::default() }
+        RevisedMap { entries: SortedMap::new(), revisions: Revisions::default() }
     }
 }
 
 impl<V> Deref for RevisedMap<V> {
-    type Target = BTreeMap<Arc<str>, V>;
+    type Target = SortedMap<Arc<str>, V>;
 
     fn deref(&self) -> &Self::Target {
         &self.entries

@@ -13,11 +13,12 @@
 //! changes stay, and are committed whenever the high watermark advances.
 
 use super::Store;
+use crate::collections::{SortedMap, SortedSet};
 use crate::ids::{ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::produce::Acks;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// The bytes of a batch's header, and the most that a record needs besides its key and value.
 const BATCH_OVERHEAD: usize = 61;
@@ -77,12 +78,12 @@ pub(crate) struct Runtime<Change, Event> {
     topic: Topic,
     limits: Limits,
     /// The batches of each shard that has any, oldest first.
-    batches: BTreeMap<i32, VecDeque<Batch<Change>>>,
+    batches: SortedMap<i32, VecDeque<Batch<Change>>>,
     /// The changes without records of each shard. They are committed with its next batch.
-    unlogged: BTreeMap<i32, Vec<Change>>,
+    unlogged: SortedMap<i32, Vec<Change>>,
     /// The events that are waiting, by id, and the same ids by the time at which they fail.
-    events: BTreeMap<u64, (Time, Event)>,
-    timeouts: BTreeSet<(Time, u64)>,
+    events: SortedMap<u64, (Time, Event)>,
+    timeouts: SortedSet<(Time, u64)>,
     last_id: u64,
 }
 
@@ -91,10 +92,10 @@ impl<Change, Event> Runtime<Change, Event> {
         Runtime {
             topic,
             limits,
-            batches: BTreeMap::new(),
-            unlogged: BTreeMap::new(),
-            events: BTreeMap::new(),
-            timeouts: BTreeSet::new(),
+            batches: SortedMap::new(),
+            unlogged: SortedMap::new(),
+            events: SortedMap::new(),
+            timeouts: SortedSet::new(),
             last_id: 0,
         }
     }

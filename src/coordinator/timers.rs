@@ -1,19 +1,19 @@
 //! The timers of a coordinator of Kafka 4.0 and later (`CoordinatorTimer`). Each has a key, and setting a key again
 //! replaces its timer. Timers are neither written to the log nor reverted with a write.
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Timers by key, each with what it does when it fires.
 #[derive(Clone, Debug)]
 pub(crate) struct Timers<Key, Task> {
-    by_key: BTreeMap<Key, (Time, Task)>,
-    by_time: BTreeSet<(Time, Key)>,
+    by_key: SortedMap<Key, (Time, Task)>,
+    by_time: SortedSet<(Time, Key)>,
 }
 
 impl<Key: Ord + Clone, Task> Timers<Key, Task> {
     pub fn new() -> Self {
-        Timers { by_key: BTreeMap::new(), by_time: BTreeSet::new() }
+        Timers { by_key: SortedMap::new(), by_time: SortedSet::new() }
     }
 
     pub fn set(&mut self, key: Key, at: Time, task: Task) {

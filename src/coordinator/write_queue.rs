@@ -1,7 +1,7 @@
 //! A coordinator's writes to its internal topic, from the moment they are queued until they are committed or fail.
 
 use super::Store;
-use std::collections::BTreeMap;
+use crate::collections::SortedMap;
 
 /// A coordinator's pending writes to its internal topic. Each write has an `Operation`, which says what the coordinator
 /// must do when the write completes.
@@ -10,13 +10,13 @@ pub(crate) struct WriteQueue<Operation> {
     /// The coordinator's writes that have not been passed to the broker for appending yet.
     unsent: Vec<Store>,
     /// What the coordinator must do when each pending write completes, by the id of the write.
-    pending: BTreeMap<u64, Operation>,
+    pending: SortedMap<u64, Operation>,
     last_ticket: u64,
 }
 
 impl<Operation> WriteQueue<Operation> {
     pub fn new() -> Self {
-        WriteQueue { unsent: Vec::new(), pending: BTreeMap::new(), last_ticket: 0 }
+        WriteQueue { unsent: Vec::new(), pending: SortedMap::new(), last_ticket: 0 }
     }
 
     /// Returns a new, unique id for a write.
@@ -56,7 +56,7 @@ impl<Operation> WriteQueue<Operation> {
     /// Each pending write has an action (`Operation`) to take when the write completes. This method removes the actions
     /// for which `matches` is true, and returns them, oldest first.
     pub fn abandon(&mut self, matches: impl Fn(&Operation) -> bool) -> Vec<Operation> {
-        let (abandoned, kept): (BTreeMap<_, _>, _) =
+        let (abandoned, kept): (SortedMap<_, _>, _) =
             std::mem::take(&mut self.pending).into_iter().partition(|(_, operation)| matches(operation));
         self.pending = kept;
         abandoned.into_values().collect()

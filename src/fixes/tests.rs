@@ -4,9 +4,9 @@
 //! releases. Each named rule must exist, and at least one of them must change in each release that introduced the fix.
 
 use super::*;
+use crate::collections::SortedSet;
 use crate::era::RELEASES;
 use crate::rules::Rules;
-use std::collections::BTreeSet;
 
 fn fix(number: &str) -> &'static Fix {
     Fix::all().iter().find(|fix| fix.number == number).expect("the fix is listed")
@@ -35,7 +35,7 @@ fn a_fix_counts_from_its_first_release_on_each_branch() {
 #[test]
 fn each_fix_is_complete_and_names_existing_rules() {
     let rules = Rules::list();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for fix in Fix::all() {
         assert!(seen.insert((&fix.number, fix.before)), "{} is listed twice", fix.number);
         assert!(fix.before.ends_with('.') && fix.after.ends_with('.'), "{} lacks a full stop", fix.number);

@@ -93,7 +93,8 @@ impl GroupCoordinator {
         let ignores_case = self.era.rules.state_filter.ignores_case();
         let normalized =
             |state: &str| if ignores_case { state.to_ascii_lowercase() } else { state.to_owned() };
-        let states: BTreeSet<String> = request.states.iter().map(|state| normalized(state)).collect_set();
+        let states: BTreeSet<String> =
+            request.states.iter().map(|state| normalized(state)).collect_btree_set();
         let groups = self.groups.names().filter_map(|name| {
             let (protocol_type, state, group_type) = match self.shards.committed.get(name) {
                 Some(Kind::Consumer(group)) => (PROTOCOL_TYPE.into(), group.state().name(), CONSUMER),
@@ -181,7 +182,7 @@ impl GroupCoordinator {
             request.partitions.iter().map(|partition| (*partition, error(*partition))).collect();
         let accepted =
             partitions.iter().filter(|(_, error)| error.is_none()).map(|(partition, _)| *partition);
-        let accepted: BTreeSet<TopicPartition> = accepted.collect_set();
+        let accepted: BTreeSet<TopicPartition> = accepted.collect_btree_set();
         let stored: Vec<TopicPartition> =
             accepted.intersection(&group.partitions_with_offsets()).copied().collect();
         let response = OffsetDeleteResponse { error: None, partitions }.into();
@@ -245,6 +246,11 @@ impl Group {
     /// Returns the partitions for which the group has a committed or a pending offset.
     pub(super) fn partitions_with_offsets(&self) -> BTreeSet<TopicPartition> {
         let in_transactions = self.pending_txn_offsets.values().flat_map(|pending| pending.keys());
-        self.offsets.keys().chain(self.pending_commits.keys()).chain(in_transactions).copied().collect_set()
+        self.offsets
+            .keys()
+            .chain(self.pending_commits.keys())
+            .chain(in_transactions)
+            .copied()
+            .collect_btree_set()
     }
 }

@@ -10,6 +10,7 @@ use super::records::Key;
 use super::shards::{Change, Kind, Shards};
 use super::table::GroupTable;
 use super::{Name, OFFSETS_TOPIC, partition_for, sync};
+use crate::collections::{SortedMap, SortedSet};
 use crate::config::BrokerConfig;
 use crate::coordinator::{LoadState, OwnedPartitions, Runtime, Write, WriteQueue, is_valid_id};
 use crate::era::Era;
@@ -84,7 +85,7 @@ pub struct GroupCoordinator {
     pub(super) groups: GroupTable,
     /// The groups to which a producer's open transaction has committed offsets, by partition of `__consumer_offsets`
     /// and producer id (`openGroupsForProducer`). The offsets may have been deleted since.
-    pub(super) in_transactions: BTreeMap<(i32, i64), BTreeSet<Name>>,
+    pub(super) in_transactions: SortedMap<(i32, i64), BTreeSet<Name>>,
     /// The writes of the coordinator up to Kafka 3.9.
     pub(super) writes: WriteQueue<(Name, OnAppend)>,
     /// The further state of the coordinator from Kafka 4.0 on.
@@ -180,7 +181,7 @@ impl GroupCoordinator {
             era: Arc::clone(era),
             owned: OwnedPartitions::new(),
             groups: GroupTable::default(),
-            in_transactions: BTreeMap::new(),
+            in_transactions: SortedMap::new(),
             shards: Shards::new(Topic::new(OFFSETS_TOPIC), config, &era.rules),
             writes: WriteQueue::new(),
         }
@@ -218,7 +219,7 @@ impl GroupCoordinator {
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn groups_changed_since(&self, version: u64) -> Option<BTreeSet<&Arc<str>>> {
+    pub fn groups_changed_since(&self, version: u64) -> Option<SortedSet<&Arc<str>>> {
         self.groups.changed_since(version)
     }
 

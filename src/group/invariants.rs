@@ -8,23 +8,23 @@ use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::{GroupMetadataValue, OffsetAndMetadata};
 use super::shard_loading::changes_in;
 use super::shards::{Change, Kind, Logged};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::ids::{Offset, TopicPartition};
 use crate::invariant::{Checked, require, require_equal};
 use crate::log::batch::RecordBatch;
 use std::collections::BTreeMap;
 
 /// For each group and partition, the offset of the commit's batch and what it has committed.
-type Offsets = BTreeMap<(Name, TopicPartition), (Offset, OffsetAndMetadata)>;
+type Offsets = SortedMap<(Name, TopicPartition), (Offset, OffsetAndMetadata)>;
 
 /// The state after all records of a partition of `__consumer_offsets`.
 #[derive(Default)]
 struct Replayed {
     groups: Logged,
-    classic: BTreeMap<Name, GroupMetadataValue>,
+    classic: SortedMap<Name, GroupMetadataValue>,
     offsets: Offsets,
     /// The offsets of each open transaction, by producer id.
-    pending: BTreeMap<i64, Offsets>,
+    pending: SortedMap<i64, Offsets>,
 }
 
 impl Replayed {
@@ -91,7 +91,7 @@ impl GroupCoordinator {
         let groups = || self.groups.iter().filter(|group| self.partition_of(&group.name) == shard);
         let kept: Offsets = groups().flat_map(|group| entries(&group.name, &group.offsets)).collect_map();
         require_equal!(kept, replayed.offsets, "the list of offsets");
-        let mut pending = BTreeMap::<i64, Offsets>::new();
+        let mut pending = SortedMap::<i64, Offsets>::new();
         for group in groups() {
             for (producer_id, commits) in group.pending_txn_offsets.iter().filter(|(_, it)| !it.is_empty()) {
                 let is_indexed = self

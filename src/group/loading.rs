@@ -30,7 +30,7 @@ use super::metadata::{CommittedRecord, Group};
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::shard_loading::Uncommitted;
 use super::{Name, partition_for};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::coordinator::{Load, LoadState, LoadSummary, NEXT_STEP};
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -41,7 +41,7 @@ use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::time::{Time, Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub use crate::coordinator::{End, Reading};
@@ -49,11 +49,11 @@ pub use crate::coordinator::{End, Reading};
 /// The groups and offsets that have been read from the log so far.
 #[derive(Default, Debug)]
 struct Loaded {
-    groups: BTreeMap<Name, GroupMetadataValue>,
+    groups: SortedMap<Name, GroupMetadataValue>,
     removed: BTreeSet<Name>,
-    offsets: BTreeMap<(Name, TopicPartition), CommittedRecord>,
+    offsets: SortedMap<(Name, TopicPartition), CommittedRecord>,
     /// The pending offset commits of transactions that have no commit or abort marker yet, by producer id.
-    pending: BTreeMap<i64, BTreeMap<(Name, TopicPartition), CommittedRecord>>,
+    pending: SortedMap<i64, SortedMap<(Name, TopicPartition), CommittedRecord>>,
 }
 
 impl Loaded {
@@ -113,11 +113,11 @@ impl Loaded {
     }
 
     /// Returns the groups that have a metadata record, committed offsets or pending offsets.
-    fn to_groups(&self, era: &Era, now: Timestamp) -> BTreeMap<Name, Group> {
+    fn to_groups(&self, era: &Era, now: Timestamp) -> SortedMap<Name, Group> {
         let of_record = |(name, value): (&Name, &GroupMetadataValue)| {
             (name.clone(), Group::from_record(name.clone(), value.clone(), era, now))
         };
-        let mut groups: BTreeMap<Name, Group> = self.groups.iter().map(of_record).collect_map();
+        let mut groups: SortedMap<Name, Group> = self.groups.iter().map(of_record).collect_map();
         let pending = self.pending.iter().map(|(producer_id, offsets)| (Some(*producer_id), offsets));
         for (producer_id, offsets) in pending.chain([(None, &self.offsets)]) {
             for ((name, partition), record) in offsets {
@@ -257,7 +257,7 @@ impl GroupCoordinator {
         }
         // Stop loading the partition if the log says that a group was deleted (a tombstone, and no offsets) but the
         // coordinator still has that group in its cache. Kafka throws an exception in this case.
-        let with_offsets: BTreeSet<&Name> = loaded.offsets.keys().map(|(group, _)| group).collect_set();
+        let with_offsets: SortedSet<&Name> = loaded.offsets.keys().map(|(group, _)| group).collect_set();
         let is_wrong = |name: &Name| self.groups.contains(name) && !with_offsets.contains(name);
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
     }

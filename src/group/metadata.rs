@@ -4,7 +4,7 @@
 use super::Name;
 use super::coordinator::Requester;
 use super::records::{GroupMetadataValue, MemberMetadataValue, OffsetAndMetadata};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::consumer::protocol;
 use crate::era::{Era, Release};
 use crate::hash_order::HashOrder;
@@ -357,7 +357,7 @@ impl Group {
     /// that map's `order` wins.
     pub(super) fn vote(&self, order: HashOrder) -> Name {
         let known_to_all = |name: &&str| self.members.iter().all(|member| supports_protocol(member, name));
-        let (mut votes, mut names) = (BTreeMap::<&str, usize>::new(), Vec::new());
+        let (mut votes, mut names) = (SortedMap::<&str, usize>::new(), Vec::new());
         for member in &self.members {
             let vote = member.protocols.iter().map(|(name, _)| &**name).find(known_to_all);
             let vote = vote.expect("a member is admitted only if it shares an assignor with the group");
@@ -445,7 +445,7 @@ impl Group {
 
     /// Returns the current assignment of each member.
     pub fn assignments(&self) -> BTreeMap<Name, Bytes> {
-        self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect_map()
+        self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect_btree_map()
     }
 
     /// Updates the group after an offset commit was written to `__consumer_offsets` (`onOffsetCommitAppend`,

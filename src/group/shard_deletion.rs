@@ -26,7 +26,7 @@ impl GroupCoordinator {
         if let Some(consumer) = self.consumer_group(name) {
             let known =
                 consumer.subscribed_topics().into_iter().filter_map(|name| self.shards.topics.get(name));
-            group.subscribed = Some(known.map(|info| info.topic).collect_set());
+            group.subscribed = Some(known.map(|info| info.topic).collect_btree_set());
         }
         // Only the order of these commits matters, which is after all others.
         let changes = self.shards.runtime.uncommitted(self.partition_of(name));

@@ -12,6 +12,7 @@ use super::metadata::Group;
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::shards::{Change, Kind};
 use super::{Name, share};
+use crate::collections::SortedMap;
 use crate::coordinator::{End, LoadState, Reading};
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
@@ -19,7 +20,6 @@ use crate::log::records::{ControlRecord, TRANSACTIONAL};
 use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ const MALFORMED: Inconsistent = Inconsistent("a record is malformed");
 const UNREADABLE: Inconsistent = Inconsistent("the log cannot be read");
 
 /// The last metadata record of each classic group.
-type ClassicGroups = BTreeMap<Name, GroupMetadataValue>;
+type ClassicGroups = SortedMap<Name, GroupMetadataValue>;
 
 /// The ticket and the offsets of each loaded batch that is not committed yet.
 pub(crate) type Uncommitted = Vec<(u64, Range<Offset>)>;

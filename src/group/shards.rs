@@ -17,6 +17,7 @@ use super::records::OffsetAndMetadata;
 use super::share::{self, ShareGroup, StateWork};
 use super::topics::{TopicInfo, Topics};
 use super::{Name, partition_for};
+use crate::collections::{SortedMap, SortedSet};
 use crate::config::{BrokerConfig, StoredSettings};
 use crate::coordinator::{Entry, Limits, Requester, Runtime, Timers, Write, told};
 use crate::error::{ErrorCode, KafkaError};
@@ -38,7 +39,7 @@ use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::Rules;
 use crate::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The type of a group.
@@ -112,7 +113,7 @@ impl Change {
 
 /// The groups that exist at one offset of each partition of `__consumer_offsets`.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Logged(BTreeMap<Name, Kind>);
+pub(super) struct Logged(SortedMap<Name, Kind>);
 
 impl Logged {
     pub fn names(&self) -> impl Iterator<Item = &Name> {
@@ -179,18 +180,18 @@ pub(super) struct Shards {
     pub committed: Logged,
     pub timers: Timers<TimerKey, Task>,
     /// For each consumer group: the version of `topics` with which its subscribed topics were last compared.
-    pub compared_at: BTreeMap<Name, i64>,
+    pub compared_at: SortedMap<Name, i64>,
     /// For a group with regular expressions, the topics that the user of its last heartbeat may not describe.
-    pub hidden: BTreeMap<Name, std::collections::BTreeSet<crate::ids::Topic>>,
+    pub hidden: SortedMap<Name, std::collections::BTreeSet<crate::ids::Topic>>,
     /// For each partition that was loaded beyond its high watermark: the ticket of the last such batch.
-    pub last_loaded: BTreeMap<i32, u64>,
+    pub last_loaded: SortedMap<i32, u64>,
     /// The partitions with a record that did not fit its group when they were loaded.
-    pub inconsistencies: BTreeMap<i32, Inconsistent>,
+    pub inconsistencies: SortedMap<i32, Inconsistent>,
     /// The results of the transaction markers that have been committed or have failed, by the broker's id for each.
     pub marker_results: Vec<(u64, Result<Offset, KafkaError>)>,
     pub topics: Arc<Topics>,
     /// The settings of the groups that have any.
-    pub settings: BTreeMap<Name, StoredSettings>,
+    pub settings: SortedMap<Name, StoredSettings>,
     /// Whether the cluster's `group.version` allows consumer groups.
     pub is_feature_enabled: bool,
     /// For each share group: when it last recorded which of its partitions are initialized.
@@ -211,16 +212,16 @@ impl Shards {
             newest: Logged::default(),
             committed: Logged::default(),
             timers: Timers::new(),
-            compared_at: BTreeMap::new(),
-            last_loaded: BTreeMap::new(),
-            inconsistencies: BTreeMap::new(),
+            compared_at: SortedMap::new(),
+            last_loaded: SortedMap::new(),
+            inconsistencies: SortedMap::new(),
             marker_results: Vec::new(),
             topics: Arc::default(),
-            settings: BTreeMap::new(),
+            settings: SortedMap::new(),
             is_feature_enabled: true,
             initializing_since: BTreeMap::new(),
             state_work: Vec::new(),
-            hidden: BTreeMap::new(),
+            hidden: SortedMap::new(),
         }
     }
 }
@@ -310,12 +311,16 @@ impl GroupCoordinator {
     }
 
     /// Returns whether the cluster's `group.version` allows consumer groups, and the settings of each group.
-    pub(crate) fn cluster(&self) -> (bool, &BTreeMap<Name, StoredSettings>) {
+    pub(crate) fn cluster(&self) -> (bool, &SortedMap<Name, StoredSettings>) {
         (self.shards.is_feature_enabled, &self.shards.settings)
     }
 
     /// Sets what [`GroupCoordinator::cluster`] returns.
-    pub(crate) fn set_cluster(&mut self, is_feature_enabled: bool, settings: BTreeMap<Name, StoredSettings>) {
+    pub(crate) fn set_cluster(
+        &mut self,
+        is_feature_enabled: bool,
+        settings: SortedMap<Name, StoredSettings>,
+    ) {
         (self.shards.is_feature_enabled, self.shards.settings) = (is_feature_enabled, settings);
     }
 
@@ -416,7 +421,7 @@ impl GroupCoordinator {
             self.shards.last_loaded.remove(&shard);
         }
         let Ok(base) = stored else { return self.revert(entries, stored, env) };
-        let mut removed = BTreeSet::new();
+        let mut removed = SortedSet::new();
         for entry in entries {
             match entry {
                 Entry::Change(change) => {
@@ -441,7 +446,7 @@ impl GroupCoordinator {
         failure: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let mut changed = BTreeMap::<Name, bool>::new();
+        let mut changed = SortedMap::<Name, bool>::new();
         for entry in &entries {
             if let Entry::Change(change) = entry
                 && let Some(name) = change.group()

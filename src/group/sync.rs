@@ -93,7 +93,7 @@ impl Group {
         }
         self.member_mut(&id).expect("the membership was checked above").syncs = Some(requester);
         if self.is_leader(&id) {
-            let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect_map();
+            let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect_btree_map();
             for member in &self.members {
                 assignments.entry(member.id.clone()).or_default();
             }

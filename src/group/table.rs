@@ -3,9 +3,9 @@
 
 use super::Name;
 use super::metadata::Group;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::time::Time;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// The number of recent changes that a table remembers at least.
 const RECENT: usize = 64;
@@ -13,9 +13,9 @@ const RECENT: usize = 64;
 /// The groups of a coordinator, by group id.
 #[derive(Clone, Default, Debug)]
 pub(super) struct GroupTable {
-    groups: BTreeMap<Name, Group>,
+    groups: SortedMap<Name, Group>,
     /// The next deadline of each group that has one, except for the group `unindexed`.
-    deadlines: BTreeSet<(Time, Name)>,
+    deadlines: SortedSet<(Time, Name)>,
     /// The group that was last borrowed mutably. Its deadline may change until another group is borrowed.
     unindexed: Option<Name>,
     /// The groups that were last added, removed or replaced as `unindexed`, oldest first. The list may be as long as
@@ -91,7 +91,7 @@ impl GroupTable {
     pub fn due(&self, now: Time) -> BTreeSet<Name> {
         let is_due = |(deadline, _): &(Time, Name)| *deadline <= now;
         let indexed = self.deadlines.iter().cloned().take_while(is_due);
-        indexed.chain(self.unindexed_deadline().filter(is_due)).map(|(_, name)| name).collect_set()
+        indexed.chain(self.unindexed_deadline().filter(is_due)).map(|(_, name)| name).collect_btree_set()
     }
 
     /// Returns the argument for a later call of [`GroupTable::changed_since`].
@@ -101,7 +101,7 @@ impl GroupTable {
 
     /// Returns the ids of the groups that may have been added, changed or removed since the table had this version.
     /// Returns `None` if the table no longer knows them.
-    pub fn changed_since(&self, version: u64) -> Option<BTreeSet<&Name>> {
+    pub fn changed_since(&self, version: u64) -> Option<SortedSet<&Name>> {
         let count = usize::try_from(self.version.checked_sub(version)?).ok()?;
         Some(self.recent.range(self.recent.len().checked_sub(count)?..).chain(&self.unindexed).collect_set())
     }

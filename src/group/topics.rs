@@ -3,9 +3,8 @@
 //! Internal: not covered by the compatibility promise.
 
 use super::Name;
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::ids::{Topic, TopicId, TopicPartition};
-use std::collections::BTreeMap;
 
 /// A topic that exists.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -23,8 +22,8 @@ pub struct TopicInfo {
 /// The topics of a cluster at one offset of its metadata log.
 #[derive(Clone, Default, Debug)]
 pub struct Topics {
-    by_name: BTreeMap<&'static str, TopicInfo>,
-    names: BTreeMap<TopicId, Topic>,
+    by_name: SortedMap<&'static str, TopicInfo>,
+    names: SortedMap<TopicId, Topic>,
     /// The offset at which the topics have last changed, and at which one was last created.
     pub(super) changed_at: i64,
     pub(super) created_at: i64,

@@ -55,7 +55,7 @@ pub fn read_offsets(
         }
         _ => None,
     });
-    Ok(entries.ok_or(CheckpointError::Malformed)?.into_iter().collect_map())
+    Ok(entries.ok_or(CheckpointError::Malformed)?.into_iter().collect_btree_map())
 }
 
 /// Reads a `leader-epoch-checkpoint`, in the order of its lines.

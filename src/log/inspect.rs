@@ -4,11 +4,10 @@
 //! check are also listed separately. Log recovery would truncate the log at the first such batch that it scans.
 
 use super::batch::{BatchHeader, RecordBatch};
-use super::checkpoint;
 use super::cleaner::swap::Completion;
 use super::leader_epochs::{self, EpochEntry};
 use super::partition_log::BatchInfo;
-use super::segment;
+use super::{checkpoint, segment};
 use crate::disk::{Disk, DiskError, HEADER_LENGTH};
 use crate::ids::{Offset, TopicPartition};
 use std::collections::BTreeMap;

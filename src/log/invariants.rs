@@ -8,6 +8,7 @@ use super::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use super::segment::{self, Segment};
 use super::transaction_index::{self, IndexedAbort};
 use super::{checkpoint, leader_epochs};
+use crate::collections::SortedMap;
 use crate::disk::{Disk, DiskError, FileId};
 use crate::ids::Offset;
 use crate::invariant::{Checked, require, require_equal};
@@ -28,7 +29,7 @@ struct Producer {
 /// The state of producers and transactions after all batches of a log.
 #[derive(Default)]
 struct Replayed {
-    producers: BTreeMap<i64, Producer>,
+    producers: SortedMap<i64, Producer>,
     aborted: Vec<IndexedAbort>,
     /// The first offset and the marker of each transaction that has ended.
     ended: Vec<(Offset, Offset)>,
@@ -154,7 +155,7 @@ impl PartitionLog {
     ) -> Checked {
         let (base, numbers) = (segment.base, self.batches_in(segment));
         let infos = &self.batches.infos()[numbers.clone()];
-        let mut by_position = BTreeMap::new();
+        let mut by_position = SortedMap::new();
         let mut size = 0;
         for (number, info) in numbers.zip(infos) {
             let offset = info.base_offset;

@@ -8,7 +8,7 @@
 //!    watermark.
 
 use super::producer_state::ProducerEntry;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::ids::Offset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(super) struct OpenTransactions(Option<Arc<Transactions>>);
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Transactions {
     /// The open transactions, as a map from first offset to producer id.
-    open: BTreeMap<Offset, i64>,
+    open: SortedMap<Offset, i64>,
     /// The committed or aborted transactions whose marker may not be below the high watermark yet. Each is a pair
     /// (marker offset, first offset), in log order.
     ended: Vec<(Offset, Offset)>,
@@ -43,7 +43,7 @@ impl OpenTransactions {
     /// Collects the open transactions from the state of the producers.
     pub fn of(producers: &BTreeMap<i64, ProducerEntry>) -> OpenTransactions {
         let open = producers.iter().filter_map(|(id, entry)| Some((entry.transaction?, *id)));
-        let open: BTreeMap<Offset, i64> = open.collect_map();
+        let open: SortedMap<Offset, i64> = open.collect_map();
         let some = !open.is_empty();
         OpenTransactions(some.then(|| Arc::new(Transactions { open, ended: Vec::new() })))
     }

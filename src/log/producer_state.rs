@@ -358,7 +358,7 @@ impl ProducerStates {
             }
             if let Some(listed) = decode_in_order(&bytes) {
                 self.arrivals = Arc::new(listed.iter().map(|(id, _)| *id).collect());
-                let producers = listed.into_iter().collect_map();
+                let producers = listed.into_iter().collect_btree_map();
                 self.transactions = OpenTransactions::of(&producers);
                 self.producers = Arc::new(producers);
                 self.log_starts_at(start, rules);

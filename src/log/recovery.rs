@@ -37,6 +37,7 @@ use super::producer_state::{self, ProducerStates};
 use super::records::COMPRESSION;
 use super::segment::{self, Segment};
 use super::transaction_index::{self, TransactionIndex};
+use crate::collections::SortedSet;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError, HEADER_LENGTH};
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
@@ -44,7 +45,6 @@ use crate::rules::index_entry::IndexEntry;
 use crate::rules::planted::Planted;
 use crate::rules::recovered_epochs::RecoveredEpochs;
 use crate::time::{Time, Timestamp};
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -79,10 +79,10 @@ pub struct Recovery {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct InterruptedCompaction {
     /// The base offsets of the cleaned segments whose `.swap` files replaced the old segments.
-    pub completed: BTreeSet<Offset>,
+    pub completed: SortedSet<Offset>,
     /// The base offsets of the segments that the log cleaner had not finished writing. Their files were deleted when
     /// the log was opened.
-    pub discarded: BTreeSet<Offset>,
+    pub discarded: SortedSet<Offset>,
 }
 
 /// The result of scanning a segment.

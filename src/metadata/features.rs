@@ -101,7 +101,7 @@ pub fn of_new_cluster(release: Release, given: &Levels) -> Levels {
         let most = (0..=on).rev().find(|level| allows(&supported, feature.name, *level));
         (Arc::from(feature.name), most.unwrap_or(0))
     };
-    let mut levels: Levels = FEATURES.iter().map(default).collect_map();
+    let mut levels: Levels = FEATURES.iter().map(default).collect_btree_map();
     levels.insert(MetadataVersion::FEATURE_NAME.into(), version.feature_level());
     levels.extend(given.iter().map(|(name, level)| (Arc::clone(name), *level)));
     levels.retain(|_, level| *level > 0);

@@ -14,7 +14,7 @@ use super::records::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord,
 };
 use super::version::MetadataVersion;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::config::StoredSettings;
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,
@@ -300,20 +300,20 @@ impl MetadataImage {
             .into_iter()
             .flatten()
             .map(|(name, value)| (name.to_string(), value.to_string()))
-            .collect_map()
+            .collect_btree_map()
     }
 
     /// Returns a copy of the settings of each group that has any.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn group_settings(&self) -> BTreeMap<Arc<str>, StoredSettings> {
+    pub fn group_settings(&self) -> SortedMap<Arc<str>, StoredSettings> {
         let of_groups = self
             .configs
             .range((ConfigResourceType::Group, Arc::default())..)
             .take_while(|((kind, _), _)| *kind == ConfigResourceType::Group);
         let copy = |settings: &Settings| {
-            settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect_map()
+            settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect_btree_map()
         };
         of_groups.map(|((_, group), settings)| (group.clone(), copy(settings))).collect_map()
     }

@@ -4,6 +4,7 @@ use super::fields::{ConfigResourceType, LeaderRecoveryState};
 use super::record_serde::MetadataParseError;
 use super::records::*;
 use super::version::MetadataVersion;
+use crate::collections::SortedMap;
 use crate::command::ProducerRecord;
 use crate::ids::*;
 use crate::log::batch::{BatchHeader, RecordBatch};
@@ -11,7 +12,6 @@ use crate::log::records;
 use crate::raft::control_record::ControlRecord;
 use crate::time::Timestamp;
 use bytes::Bytes;
-use std::collections::BTreeMap;
 
 const RECORDS: &str = include_str!("../../sim/vectors/metadata-records/records.tsv");
 pub(crate) const BATCHES: &str = include_str!("../../sim/vectors/metadata-records/batches.tsv");
@@ -21,7 +21,7 @@ const LOG: &[u8] = include_bytes!(
 );
 
 /// Parses tab-separated test data that has a header line. Returns each row as a map from column name to value.
-pub(crate) fn rows(table: &'static str) -> Vec<BTreeMap<&'static str, &'static str>> {
+pub(crate) fn rows(table: &'static str) -> Vec<SortedMap<&'static str, &'static str>> {
     let mut lines = table.lines().map(|line| line.split('\t'));
     let columns: Vec<&str> = lines.next().expect("a table has a header").collect();
     lines.map(|cells| columns.iter().copied().zip(cells).collect()).collect()
@@ -235,7 +235,7 @@ pub(super) fn example(record: &str, example: &str, version: i16) -> MetadataReco
 
 #[test]
 fn records_have_the_bytes_that_kafka_writes() {
-    let mut newest = BTreeMap::new();
+    let mut newest = SortedMap::new();
     for row in rows(RECORDS) {
         let version = row["version"].parse().expect("a number");
         let record = example(row["record"], row["example"], version);

@@ -2,8 +2,8 @@
 
 use super::tests::{example, registration_change, rows};
 use super::version::MetadataVersion;
+use crate::collections::SortedSet;
 use crate::era::{RELEASES, Release};
-use std::collections::BTreeSet;
 
 const LEVELS: &str = include_str!("../../sim/vectors/metadata-records/levels.tsv");
 const SUPPORTED: &str = include_str!("../../sim/vectors/metadata-records/releases.tsv");
@@ -40,7 +40,7 @@ fn said(version: MetadataVersion, question: &str) -> Option<String> {
 
 #[test]
 fn levels_match_kafka() {
-    let mut left_out = BTreeSet::new();
+    let mut left_out = SortedSet::new();
     for row in rows(LEVELS) {
         let level = row["level"].parse().expect("a number");
         let version = MetadataVersion::from_feature_level(level).expect("all levels are known");
@@ -55,7 +55,7 @@ fn levels_match_kafka() {
     }
     let without =
         ["isApiForwardingEnabled", "isCidrAclSupported", "isDelegationTokenSupported", "isScramSupported"];
-    assert_eq!(left_out, BTreeSet::from(without));
+    assert_eq!(left_out, SortedSet::from(without));
     assert_eq!(MetadataVersion::from_feature_level(34), None);
 }
 

@@ -7,9 +7,9 @@
 
 use super::Producer;
 use crate::client::Leader;
+use crate::collections::SortedMap;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::node::Env;
-use std::collections::BTreeMap;
 
 /// The state that determines the order in which a producer sends its batches. It has two parts:
 ///
@@ -20,10 +20,10 @@ use std::collections::BTreeMap;
 pub(super) struct DrainOrder {
     /// For each broker, the index of the partition whose batch goes first into the next Produce request (`drainIndex`).
     /// In Kafka releases that keep a single index for all brokers, that index is stored under the key `None`.
-    places: BTreeMap<Option<NodeId>, usize>,
+    places: SortedMap<Option<NodeId>, usize>,
     /// For each partition whose batches wait for a retry, the leader to which the failed Produce request was sent. The
     /// value is `None` if the producer already knew of a different leader when the request failed.
-    failed_at: BTreeMap<TopicPartition, Option<Leader>>,
+    failed_at: SortedMap<TopicPartition, Option<Leader>>,
 }
 
 impl Producer {

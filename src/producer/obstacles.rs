@@ -28,7 +28,7 @@ impl Producer {
         let retried =
             sent.chain(first_queued).filter(|batch| batch.attempts > 0 && self.config.acks == Acks::All);
         all.extend(retried.map(|batch| batch.partition).collect_set().into_iter().map(Obstacle::Retries));
-        let busy: BTreeSet<NodeId> = self.client.unanswered().map(|(node, _)| node).collect_set();
+        let busy: BTreeSet<NodeId> = self.client.unanswered().map(|(node, _)| node).collect_btree_set();
         all.extend(busy.into_iter().filter(|node| self.has_backlog(*node, now)).map(Obstacle::Queue));
         all
     }

@@ -12,6 +12,7 @@
 //! - Up to 2.4, Kafka's estimate can fall below the observed ratio (KAFKA-9700).
 
 use super::batches::{record_size, record_size_at_most};
+use crate::collections::SortedMap;
 use crate::command::ProducerRecord;
 use crate::disk::HEADER_LENGTH;
 use crate::ids::Topic;
@@ -19,7 +20,6 @@ use crate::log::batch::{MessageFormat, RecordSet};
 use crate::log::compression::CompressionType;
 use crate::log::message_set;
 use crate::time::Timestamp;
-use std::collections::BTreeMap;
 
 /// The settings that determine the format and size of a producer's batches.
 #[derive(Copy, Clone, Debug)]
@@ -35,7 +35,7 @@ pub struct Shape {
 /// The estimated compression ratio of each topic: compressed bytes divided by uncompressed bytes
 /// (`CompressionRatioEstimator`).
 #[derive(Clone, Default, Debug)]
-pub struct CompressionRatios(BTreeMap<Topic, f32>);
+pub struct CompressionRatios(SortedMap<Topic, f32>);
 
 impl CompressionRatios {
     /// Returns the estimated compression ratio for the next batch of a topic.

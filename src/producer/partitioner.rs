@@ -12,12 +12,12 @@
 //! `partitioner.availability.timeout.ms`, which is off by default. Partitions are listed in the order of their numbers,
 //! whereas Kafka's order comes from a hash map.
 
+use crate::collections::SortedMap;
 use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 use crate::node::{Entropy, Purpose};
 use crate::rules::keyless_records::{KeylessRecords, SoFar};
-use std::collections::BTreeMap;
 
 /// Chooses the partition for records for which the application has not specified one.
 #[derive(Clone, Debug)]
@@ -28,7 +28,7 @@ pub struct Partitioner {
     /// `partitioner.adaptive.partitioning.enable`.
     adapts: bool,
     batch_size: u64,
-    topics: BTreeMap<Topic, KeylessState>,
+    topics: SortedMap<Topic, KeylessState>,
 }
 
 /// The partitioner's state for the records of one topic that have no key.
@@ -71,7 +71,7 @@ impl Partitioner {
             ignores_keys: config.ignores_keys,
             adapts: config.adapts_partitions,
             batch_size: u64::from(config.batch_size),
-            topics: BTreeMap::new(),
+            topics: SortedMap::new(),
         }
     }
 

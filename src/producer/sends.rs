@@ -3,18 +3,18 @@
 //! completes.
 
 use super::batches::{Part, ProducerBatch};
+use crate::collections::{SortedMap, SortedSet};
 use crate::command::{ClientError, Delivery, SendId};
 use crate::ids::{BrokerId, Offset};
 use crate::node::{Effect, Env};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Tracks the `send()` calls that are partly complete. One simulated call can put records into several batches, and is
 /// complete only when all of those batches are.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sends {
-    unfinished: BTreeMap<SendId, Unfinished>,
+    unfinished: SortedMap<SendId, Unfinished>,
     /// The calls that have thrown after they had buffered their records.
-    thrown: BTreeSet<SendId>,
+    thrown: SortedSet<SendId>,
 }
 
 /// The partial result of a `send()` call whose records are in several batches. It is kept until all of those batches

@@ -5,7 +5,7 @@
 
 use super::topic_control::decide;
 use super::{ControllerResult, QuorumController, Task};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::command::refuse;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
@@ -24,7 +24,6 @@ use crate::note::{Decided, Note, QuorumNote};
 use crate::rules::quorum::former_life::FormerLife;
 use crate::rules::quorum::valid_session::ValidSession;
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The number of producer ids in a block (`ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`).
@@ -43,7 +42,7 @@ pub(super) struct BrokerSession {
 
 /// The heartbeat state of every broker that has a session.
 #[derive(Clone, Default, Debug)]
-pub(super) struct BrokerSessions(BTreeMap<BrokerId, BrokerSession>);
+pub(super) struct BrokerSessions(SortedMap<BrokerId, BrokerSession>);
 
 impl BrokerSessions {
     /// Creates the brokers' heartbeat sessions when a controller becomes active. Every unfenced broker gets a session.

@@ -56,7 +56,7 @@ fn deleted_broker_settings(request: &Request) -> Changes {
             let deleted = request.operations.iter().filter(|(name, operation)| {
                 **operation == ConfigOperation::Delete && reconfiguration(name) != Reconfiguration::Refused
             });
-            deleted.map(|(name, _)| (name.clone(), None)).collect_map()
+            deleted.map(|(name, _)| (name.clone(), None)).collect_btree_map()
         }
         _ => Changes::new(),
     }
@@ -70,7 +70,7 @@ impl QuorumController {
         let changed = alteration
             .changes(&self.state.stored_settings(alteration.resource), &self.era, false)
             .and_then(|changes| {
-                let changes = changes.into_iter().chain(deleted).collect_map();
+                let changes = changes.into_iter().chain(deleted).collect_btree_map();
                 self.change_resource(alteration.resource, &changes)
             })
             .map(|records| if alteration.validate_only { Vec::new() } else { records });
@@ -121,7 +121,7 @@ impl QuorumController {
         let kept = own.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
         let changed = changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
         let all: StoredSettings =
-            kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect_map();
+            kept.filter(|(name, _)| !changes.contains_key(name)).chain(changed).collect_btree_map();
         self.config.topic_defaults.validate(&self.era, &all)?;
         TieredStorage::of(&self.config, &self.era).check(&all)?;
         let (mut records, mut forgotten) = (Vec::new(), Vec::new());

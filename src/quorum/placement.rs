@@ -4,11 +4,11 @@
 //! The first replica goes to an unfenced broker, and fenced brokers are used last. The racks and brokers are shuffled
 //! after every N partitions, where N is the number of unfenced brokers.
 
+use crate::collections::SortedMap;
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::node::{Entropy, Purpose};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A broker on which replicas can be placed.
@@ -100,7 +100,7 @@ fn place_all(
     unfenced: usize,
     entropy: &mut dyn Entropy,
 ) -> Vec<Vec<BrokerId>> {
-    let mut racks: BTreeMap<Option<Arc<str>>, Rack> = BTreeMap::new();
+    let mut racks: SortedMap<Option<Arc<str>>, Rack> = SortedMap::new();
     for broker in brokers {
         let rack = racks.entry(broker.rack.clone()).or_default();
         let list = if broker.fenced { &mut rack.fenced } else { &mut rack.unfenced };

@@ -49,7 +49,7 @@ impl QuorumController {
             self.check_new_name(topic)?;
             new_topic::check_null_settings(&new, &self.era)?;
             let changes = new.settings.iter().map(|(name, value)| (name.clone(), Some(value.clone())));
-            let settings = self.change_settings(topic, &changes.collect_map())?;
+            let settings = self.change_settings(topic, &changes.collect_btree_map())?;
             self.check_replicas(&new)?;
             let placement = new_topic::placement(&new, &self.config, &self.era)?;
             let (mut created, added) = (new_topic::created(&new, &placement), placement.partitions());
@@ -68,7 +68,8 @@ impl QuorumController {
             }
             Ok(created)
         };
-        let topics = request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_map();
+        let topics =
+            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_btree_map();
         ControllerResult { records, response: CompleteCreateTopicsResponse { topics }.into() }
     }
 
@@ -91,7 +92,7 @@ impl QuorumController {
             records.push(RemoveTopicRecord { topic_id }.into());
             Ok((topic, Some(topic_id)))
         };
-        let topics = request.topics.iter().map(|key| (*key, delete(*key))).collect_map();
+        let topics = request.topics.iter().map(|key| (*key, delete(*key))).collect_btree_map();
         ControllerResult {
             records,
             response: CompleteDeleteTopicsResponse { topics, denied_names: Default::default() }.into(),
@@ -120,7 +121,7 @@ impl QuorumController {
             }
             Ok(())
         };
-        let topics = request.topics.into_iter().map(|(topic, more)| (topic, add(more))).collect_map();
+        let topics = request.topics.into_iter().map(|(topic, more)| (topic, add(more))).collect_btree_map();
         ControllerResult { records, response: CompleteCreatePartitionsResponse { topics }.into() }
     }
 }

@@ -198,6 +198,7 @@ impl ControlRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::collections::SortedSet;
     use crate::ids::{LeaderEpoch, Offset};
     use crate::metadata::tests::{BATCHES, hex, rows};
 
@@ -238,7 +239,7 @@ mod tests {
     #[test]
     fn batches_have_the_bytes_that_kafka_writes() {
         let rows = rows(BATCHES);
-        let mut types = std::collections::BTreeSet::new();
+        let mut types = SortedSet::new();
         for row in rows.iter().filter(|row| row["records"] != "Topic+NoOp") {
             let control: Vec<ControlRecord> = row["records"].split('+').map(example).collect();
             let mut batch = ControlRecord::build(Timestamp(1_700_000_000_000), &control);

@@ -70,7 +70,7 @@ impl RaftClient {
     }
 
     pub(super) fn others(&self) -> BTreeSet<BrokerId> {
-        self.voters.now().iter().map(|voter| voter.id).filter(|id| *id != self.own).collect_set()
+        self.voters.now().iter().map(|voter| voter.id).filter(|id| *id != self.own).collect_btree_set()
     }
 
     pub(super) fn campaign(&self, until: Time) -> Campaign {

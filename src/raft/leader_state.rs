@@ -101,7 +101,7 @@ impl LeaderState {
                 .map(|voter| Progress::of((voter.id, voter.directory), Time::ZERO))
                 .collect(),
             observers: Vec::new(),
-            unheard: voters.iter().map(|voter| voter.id).filter(|id| *id != own).collect_set(),
+            unheard: voters.iter().map(|voter| voter.id).filter(|id| *id != own).collect_btree_set(),
             tells_again_at: now + Micros(config.fetch_timeout.0 / 2),
             check_until: now + check_quorum_timeout(config),
             fetched: BTreeSet::new(),

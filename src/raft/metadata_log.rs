@@ -5,6 +5,7 @@
 //! before the leader's log start offset needs a snapshot ([`super::snapshot`]).
 
 use super::OffsetAndEpoch;
+use crate::collections::SortedSet;
 use crate::config::TopicConfig;
 use crate::disk::Disk;
 use crate::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
@@ -14,7 +15,6 @@ use crate::log::partition_log::{LogError, LogRules, PartitionLog};
 use crate::log::recovery::Known;
 use crate::rules::quorum::empty_follower::EmptyFollower;
 use crate::time::{Time, Timestamp};
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// `metadata.log.segment.bytes`.
@@ -30,7 +30,7 @@ const METADATA_TOPIC_ID: TopicId = TopicId(1);
 pub struct MetadataLog {
     log: PartitionLog,
     /// The ids of the snapshots on disk, oldest first.
-    pub(super) snapshots: BTreeSet<OffsetAndEpoch>,
+    pub(super) snapshots: SortedSet<OffsetAndEpoch>,
 }
 
 /// The result of validating a fetcher's offset and epoch against this log (`ValidOffsetAndEpoch`).
@@ -97,7 +97,7 @@ impl MetadataLog {
             }
             false => PartitionLog::create_with(directory, partition, &config, rules, now, disk)?,
         };
-        let mut log = MetadataLog { log, snapshots: BTreeSet::new() };
+        let mut log = MetadataLog { log, snapshots: SortedSet::new() };
         log.log.assign_topic_id(METADATA_TOPIC_ID, disk)?;
         log.find_snapshots(disk)?;
         Ok(log)

@@ -7,6 +7,7 @@
 //! 4. Without an ACL that allows it, the operation is denied, unless `allow.everyone.if.no.acl.found` applies.
 
 use super::Stored;
+use crate::collections::{SortedMap, SortedSet};
 use crate::common::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -14,14 +15,13 @@ use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 use crate::note::{BrokerNote, Decided, Note};
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const CLIENT_ADDRESS: &str = "127.0.0.1";
 
 /// ACLs by their resource type, pattern type and resource name.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Acls(BTreeMap<(ResourceType, PatternType), BTreeMap<Arc<str>, BTreeSet<Acl>>>);
+pub(super) struct Acls(SortedMap<(ResourceType, PatternType), SortedMap<Arc<str>, SortedSet<Acl>>>);
 
 impl Acls {
     pub fn insert(&mut self, acl: Acl) {
@@ -37,7 +37,7 @@ impl Acls {
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Acl> {
-        self.0.values().flat_map(BTreeMap::values).flatten()
+        self.0.values().flat_map(SortedMap::values).flatten()
     }
 
     /// Returns the ACLs whose pattern includes this resource.

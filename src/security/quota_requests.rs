@@ -3,6 +3,7 @@
 //! `controller_mutation_rate` and the quotas of IP addresses are stored and described, but not enforced.
 
 use super::Stored;
+use crate::collections::SortedMap;
 use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
 use crate::common::entity::{EntityChanges, IP, QuotaEntity};
@@ -81,9 +82,9 @@ fn validated_value(name: &str, value: &str, is_of_address: bool) -> Result<Strin
 /// The name that an entity must have for a type. `None` stands for any name, and `Some(None)` for the default.
 type Wanted<'a> = Option<Option<&'a Arc<str>>>;
 
-fn filter_of(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, Wanted<'_>>, OperatorError> {
+fn filter_of(request: &DescribeClientQuotasRequest) -> Result<SortedMap<&str, Wanted<'_>>, OperatorError> {
     let invalid = |message: String| refuse(KafkaError::InvalidRequest, message);
-    let mut filter = BTreeMap::new();
+    let mut filter = SortedMap::new();
     for (kind, match_type, name) in &request.components {
         if kind.is_empty() || filter.contains_key(&**kind) {
             return invalid(format!(

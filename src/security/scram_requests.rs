@@ -3,7 +3,7 @@
 //! Left out: with ZooKeeper, Kafka lets one request change both mechanisms of a user.
 
 use super::{Capabilities, Stored};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::common::entity::{EntityChanges, credentials_of, user_of};
 use crate::common::sasl::{Credential, Mechanism};
 use crate::error::{ErrorCode, KafkaError};
@@ -24,7 +24,7 @@ impl Stored {
         capabilities: Capabilities,
         changes: &mut EntityChanges,
     ) -> AlterUserScramCredentialsResponse {
-        let mut by_user = BTreeMap::new();
+        let mut by_user = SortedMap::new();
         for change in &request.changes {
             let result = match by_user.remove(&change.user) {
                 Some(Err(error)) => Err(error),
@@ -45,7 +45,7 @@ impl Stored {
                 result.map(|(name, text)| changes.insert(credentials_of(&user), [(name, Some(text))].into()));
             (user, result.err())
         };
-        AlterUserScramCredentialsResponse { outcome: Ok(by_user.into_iter().map(store).collect_map()) }
+        AlterUserScramCredentialsResponse { outcome: Ok(by_user.into_iter().map(store).collect_btree_map()) }
     }
 
     /// Returns the name and the value of the setting that stores a change.

@@ -1,17 +1,18 @@
 //! A node's copy of the entities that hold ACLs, SCRAM credentials and quotas.
 
 use super::access::Acls;
+use crate::collections::SortedMap;
 use crate::common::acl::Acl;
 use crate::common::entity::{ACL, QuotaEntity, credentials_of};
 use crate::common::sasl::{Credential, Mechanism};
 use crate::metadata::image::Settings;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The ACLs, credentials and quotas that a node has read from the metadata log or from ZooKeeper.
 #[derive(Clone, Default, Debug)]
 pub struct Stored {
-    pub(super) entities: BTreeMap<Arc<str>, Settings>,
+    pub(super) entities: SortedMap<Arc<str>, Settings>,
     /// The ACLs in `entities`, by resource.
     pub(super) acls: Arc<Acls>,
 }

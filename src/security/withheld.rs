@@ -96,7 +96,7 @@ impl Withheld {
                     let denied =
                         |topic: Topic| (topic, access.denied_operations(ResourceType::Topic, topic.name()));
                     it.denied_on_topics =
-                        it.metadata.topics.iter().map(|listed| denied(listed.topic)).collect_map();
+                        it.metadata.topics.iter().map(|listed| denied(listed.topic)).collect_btree_map();
                     it.denied_operations = denied_on_cluster(access);
                 }
                 restore_topics(by_name, &mut it.metadata, access);

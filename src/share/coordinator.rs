@@ -6,6 +6,7 @@
 
 use super::changes::{Change, Commit};
 use super::records::{Record, Snapshot, combine};
+use crate::collections::SortedMap;
 use crate::common::SHARE_STATE_TOPIC;
 use crate::common::share::{SharePartitionKey, StoredState, TopicIdPartition};
 use crate::config::BrokerConfig;
@@ -20,7 +21,6 @@ use crate::messages::schema::Malformed;
 use crate::messages::share_state::{StateCall, StateResult};
 use crate::node::Env;
 use crate::time::Timestamp;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ pub(super) struct Stored {
     fence: LeaderEpoch,
 }
 
-pub(super) type States = BTreeMap<SharePartitionKey, Stored>;
+pub(super) type States = SortedMap<SharePartitionKey, Stored>;
 
 /// A record that is not committed yet, with the call that has caused it.
 type Uncommitted = (SharePartitionKey, Record, Option<StateCall>);
@@ -49,7 +49,7 @@ pub(super) struct Shard {
     pub newest: States,
     pub committed: States,
     /// The offset of the batch with the latest committed snapshot of each share-partition.
-    snapshots: BTreeMap<SharePartitionKey, Offset>,
+    snapshots: SortedMap<SharePartitionKey, Offset>,
     /// The offset of the last batch with a snapshot or a tombstone.
     last_snapshot: Offset,
 }
@@ -63,7 +63,7 @@ pub struct ShareCoordinator {
     pub(crate) partitions: i32,
     pub(crate) owned: OwnedPartitions<()>,
     pub(crate) runtime: Runtime<Uncommitted, (CallId, Option<StoredState>)>,
-    pub(super) shards: BTreeMap<i32, Arc<Shard>>,
+    pub(super) shards: SortedMap<i32, Arc<Shard>>,
     /// The calls that have completed.
     pub(crate) results: Vec<(CallId, StateResult)>,
 }
@@ -111,7 +111,7 @@ impl ShareCoordinator {
             partitions: config.share.state_partitions,
             owned: OwnedPartitions::new(),
             runtime: Runtime::new(Topic::new(SHARE_STATE_TOPIC), limits),
-            shards: BTreeMap::new(),
+            shards: SortedMap::new(),
             results: Vec::new(),
         }
     }

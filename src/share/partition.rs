@@ -2,13 +2,13 @@
 //! to the share coordinator.
 
 use super::changes::{Change, PartitionChange};
+use crate::collections::SortedMap;
 use crate::common::share::{RecordState, SharePartitionKey, StateBatch, StateCause, StoredState};
 use crate::config::ShareGroupConfig;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::node::Env;
 use crate::rules::Rules;
 use crate::time::Time;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ pub struct SharePartition {
     /// The first offset that has never been in flight.
     pub end: i64,
     /// The runs, by their first offset.
-    pub(super) runs: BTreeMap<i64, Run>,
+    pub(super) runs: SortedMap<i64, Run>,
     /// The records between the loaded batches were acquired at an earlier leader, and never written. From this offset
     /// on, they have not been fetched again. It is `None` once the end has moved.
     pub(super) unread_from: Option<i64>,
@@ -90,7 +90,7 @@ impl SharePartition {
         start: i64,
         context: &mut Context<'_, '_>,
     ) -> SharePartition {
-        let (mut runs, mut end, mut unread_from) = (BTreeMap::new(), start, None);
+        let (mut runs, mut end, mut unread_from) = (SortedMap::new(), start, None);
         for batch in
             stored.batches.iter().filter(|_| !context.rules.planted_in_share_groups.skips_stored_states())
         {

@@ -3,13 +3,13 @@
 //! A key has its type, the group id, the topic id and the partition number. A *snapshot* (type 0) replaces the state
 //! of that share-partition, and an *update* (type 1) is merged into it.
 
+use crate::collections::SortedMap;
 use crate::common::share::{RecordState, SharePartitionKey, StateBatch, StoredState};
 use crate::coordinator::encoding::{end, nested, read_end, write_list};
 use crate::ids::{LeaderEpoch, TopicId};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use crate::time::Timestamp;
 use bytes::Bytes;
-use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Record {
@@ -118,7 +118,7 @@ pub fn combine<'a>(batches: impl IntoIterator<Item = &'a StateBatch>, start: Opt
     }
     edges.sort_unstable();
     // The number of batches of each rank that cover the offsets from `from` on.
-    let (mut covering, mut from, mut combined) = (BTreeMap::<(i16, RecordState), i32>::new(), 0, Vec::new());
+    let (mut covering, mut from, mut combined) = (SortedMap::<(i16, RecordState), i32>::new(), 0, Vec::new());
     for (offset, change, rank) in edges {
         if let Some((&(count, state), _)) = covering.last_key_value().filter(|_| from < offset) {
             StateBatch { offsets: from..offset, state, count }.append_to(&mut combined);

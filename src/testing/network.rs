@@ -2,13 +2,13 @@
 //! injection and a printed account of the run are only available in the simulator.
 
 use super::TestEnv;
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::{CallId, ConnectionId, NodeId};
 use crate::messages::{Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, ExitReason, Input, Node, ReplyTo};
 use crate::note::Note;
 use crate::time::{Micros, Time, Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
 
 const MS: Micros = Micros::from_millis(1);
 /// The connection id of requests that a test sends directly to a node. Connections between nodes have lower ids.
@@ -40,13 +40,13 @@ pub(crate) struct Network<N> {
     pub envs: Vec<TestEnv>,
     pub now: Time,
     /// The nodes that are cut off from the network. All messages to and from them are silently dropped.
-    pub cut: BTreeSet<usize>,
+    pub cut: SortedSet<usize>,
     pub exits: Vec<(usize, ExitReason)>,
     pub notes: Vec<(usize, Note)>,
     /// The responses to the requests that the test itself sent.
     pub replies: Vec<Response>,
     incarnations: Vec<u32>,
-    queue: BTreeMap<(Time, u64), Event>,
+    queue: SortedMap<(Time, u64), Event>,
     count: u64,
     connections: Vec<Connection>,
 }
@@ -59,12 +59,12 @@ impl<N: Node> Network<N> {
             nodes: (0..places).map(|_| None).collect(),
             envs: (0..places).map(|_| TestEnv::new()).collect(),
             now: Time::ZERO,
-            cut: BTreeSet::new(),
+            cut: SortedSet::new(),
             exits: Vec::new(),
             notes: Vec::new(),
             replies: Vec::new(),
             incarnations: vec![0; places],
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             count: 0,
             connections: Vec::new(),
         }

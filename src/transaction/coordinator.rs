@@ -13,6 +13,7 @@ use super::metadata::{TransactionMetadata, TransitMetadata};
 use super::records::{TransactionState, write_key};
 use super::timers::Task;
 use super::{TRANSACTION_STATE_TOPIC, requests};
+use crate::collections::SortedMap;
 use crate::config::BrokerConfig;
 use crate::coordinator::{
     LoadState, OwnedPartitions, Requester, RevisedMap, Revisions, Store, WriteQueue, is_valid_id,
@@ -27,7 +28,7 @@ use crate::messages::produce::Acks;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Time, Timers};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A transactional id, as a shared string that is cheap to clone.
@@ -85,7 +86,7 @@ pub struct TransactionCoordinator {
     pub(super) unconfirmed: BTreeSet<Name>,
     /// The InitProducerId requests that are waiting for the broker to allocate a new producer id. Each key is a number
     /// that matches the result of the allocation to its request.
-    pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
+    pub(super) awaiting_producer_id: SortedMap<u64, (Requester, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
     /// The transactional ids whose producers are fenced as soon as their transactions have ended.
     pub(super) to_fence: BTreeSet<Name>,
@@ -106,7 +107,7 @@ impl TransactionCoordinator {
             writes: WriteQueue::new(),
             failed_completions: Vec::new(),
             unconfirmed: BTreeSet::new(),
-            awaiting_producer_id: BTreeMap::new(),
+            awaiting_producer_id: SortedMap::new(),
             timers: Timers::default(),
             to_fence: BTreeSet::new(),
         }
@@ -417,7 +418,6 @@ mod tests {
     use crate::ids::BrokerId;
     use crate::testing::TestEnv;
     use crate::time::{Micros, Timestamp};
-    use std::collections::BTreeSet;
 
     #[test]
     fn state_left_after_replica_deletion_blocks_the_next_load() {

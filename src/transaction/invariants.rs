@@ -4,10 +4,10 @@ use super::coordinator::TransactionCoordinator;
 use super::metadata::{NO_EPOCH, TransactionMetadata};
 use super::records::{TransactionLogValue, TransactionState, read_key};
 use super::timers::Task;
+use crate::collections::SortedMap;
 use crate::invariant::{Checked, require};
 use crate::log::batch::RecordBatch;
 use crate::time::Micros;
-use std::collections::BTreeMap;
 
 impl TransactionCoordinator {
     /// Checks that nothing is left of a partition that the broker does not lead.
@@ -29,7 +29,7 @@ impl TransactionCoordinator {
                 "{task:?} is not scheduled"
             );
         }
-        let mut logged = BTreeMap::new();
+        let mut logged = SortedMap::new();
         for record in batches.iter().flat_map(RecordBatch::records) {
             let read = record.ok().and_then(|record| {
                 let value = record.value.as_ref().map(TransactionLogValue::read).transpose().ok()?;

@@ -19,6 +19,7 @@ use super::coordinator::{Name, TransactionCoordinator};
 use super::metadata::TransactionMetadata;
 use super::records::{TransactionLogValue, TransactionState, read_key};
 use super::timers::Task;
+use crate::collections::SortedMap;
 use crate::coordinator::{End, Load, LoadState, LoadSummary, NEXT_STEP, Reading, partition_for};
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::log::batch::RecordBatch;
@@ -26,7 +27,6 @@ use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// The time after its election at which a coordinator starts to load a `__transaction_state` partition.
 ///
@@ -113,7 +113,7 @@ impl TransactionCoordinator {
         let (_, epoch) =
             self.owned.get(partition).expect("the transaction coordinator owns the partition that it loads");
         self.owned.transition(partition, LoadState::Active);
-        let mut loaded = BTreeMap::new();
+        let mut loaded = SortedMap::new();
         let _ = reading.buffers.iter().flatten().try_for_each(|batch| replay_batch(&mut loaded, batch));
         for (id, value) in loaded {
             let state = value.state;
@@ -159,7 +159,7 @@ impl TransactionCoordinator {
 
 /// Applies the records of a batch to the transactional ids loaded so far.
 fn replay_batch(
-    loaded: &mut BTreeMap<Name, TransactionLogValue>,
+    loaded: &mut SortedMap<Name, TransactionLogValue>,
     batch: &RecordBatch,
 ) -> Result<(), Malformed> {
     for record in batch.records() {

@@ -9,11 +9,12 @@
 //!    transaction then stays in its current state until another coordinator takes over.
 //! 4. When all partitions have acknowledged their markers, the transaction is complete.
 
+use crate::collections::SortedMap;
 use crate::error::KafkaError;
 use crate::ids::{NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::rules::marker_answer::MarkerAnswer;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The leader of a partition, according to the coordinator's metadata cache.
@@ -54,7 +55,7 @@ struct PendingMarkers {
 /// The unacknowledged markers of one transaction coordinator, by transactional id.
 #[derive(Clone, Default, Debug)]
 pub struct Markers {
-    pending: BTreeMap<Arc<str>, PendingMarkers>,
+    pending: SortedMap<Arc<str>, PendingMarkers>,
 }
 
 /// A list of pairs: a transactional id, and the coordinator epoch of its transaction markers. When the list describes a

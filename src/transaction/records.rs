@@ -132,7 +132,7 @@ impl TransactionLogValue {
             producer,
             timeout,
             state,
-            partitions: topics.map(|topics| topics.into_iter().flatten().collect_set()),
+            partitions: topics.map(|topics| topics.into_iter().flatten().collect_btree_set()),
             last_update,
             start,
             previous_producer_id: None,

@@ -13,9 +13,8 @@ use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
-use crate::collections::Collect;
-use crate::coordinator::LoadState;
-use crate::coordinator::Requester;
+use crate::collections::{Collect, SortedSet};
+use crate::coordinator::{LoadState, Requester};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
@@ -33,7 +32,6 @@ use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Timestamp};
 use regex_lite::{Regex, RegexBuilder};
-use std::collections::BTreeSet;
 
 /// The first version of InitProducerId that supports PRODUCER_FENCED.
 const INIT_FENCED_SINCE: i16 = 4;
@@ -268,8 +266,8 @@ impl TransactionCoordinator {
         let Ok(pattern) = pattern.map(whole_match).transpose() else {
             return refused(ErrorCode::INVALID_REGULAR_EXPRESSION);
         };
-        let states: BTreeSet<&str> = request.states.iter().map(|state| &**state).collect_set();
-        let producer_ids: BTreeSet<i64> = request.producer_ids.iter().copied().collect_set();
+        let states: SortedSet<&str> = request.states.iter().map(|state| &**state).collect_set();
+        let producer_ids: SortedSet<i64> = request.producer_ids.iter().copied().collect_set();
         transactions.retain(|listed| {
             let age = now.0 - self.ids[&listed.transactional_id].now.start.0;
             (states.is_empty() || states.contains(listed.state.name()))

@@ -1,5 +1,6 @@
 //! Compares the codec with frames that Kafka's own classes have written.
 
+use crate::collections::SortedSet;
 use crate::era::RELEASES;
 use crate::wire::apis;
 use crate::wire::decode::Reader;
@@ -9,7 +10,6 @@ use crate::wire::schema::{self, Field, Kind, Message, defaults};
 use crate::wire::value::{Struct, Value};
 use bytes::Bytes;
 use serde_json::Value as Json;
-use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 
 fn samples() -> impl Iterator<Item = Json> {
@@ -87,7 +87,7 @@ pub(super) fn decoded(message: &Message, version: i16, body: &[u8]) -> Struct {
 
 #[test]
 fn kafkas_frames_decode_to_their_values_and_encode_to_the_same_bytes() {
-    let mut sampled = BTreeSet::new();
+    let mut sampled = SortedSet::new();
     for sample in samples() {
         let [key, version] = ["api_key", "version"].map(|name| sample[name].as_i64().unwrap() as i16);
         let message = &schema::of(key).unwrap()[usize::from(sample["kind"] == "response")];

@@ -1,11 +1,12 @@
 //! The context for translating a request: the receiving broker, the request header, and the state that all connections
 //! to the cluster share.
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::{Era, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, NodeId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most different topic names that the clients of one cluster can use in their requests. The names are never
@@ -20,25 +21,25 @@ pub type Address = (Arc<str>, u16);
 pub(crate) struct Cluster {
     pub addresses: BTreeMap<BrokerId, Address>,
     /// The rack of each broker, as the latest response has given it.
-    racks: BTreeMap<BrokerId, Option<Arc<str>>>,
+    racks: SortedMap<BrokerId, Option<Arc<str>>>,
     pub is_memory_full: bool,
     pub has_zookeeper: bool,
     /// The `security.protocol` of the listener, unless it is PLAINTEXT.
     pub protocol: Option<&'static str>,
     /// The node of each KRaft controller.
-    pub controllers: BTreeMap<BrokerId, NodeId>,
+    pub controllers: SortedMap<BrokerId, NodeId>,
     /// Whether the request that is being decoded comes from a client that has not logged in, although it must.
     pub is_before_login: bool,
     /// What the user must be told about the request that is being decoded.
     pub warning: Option<String>,
-    names: BTreeSet<&'static str>,
+    names: SortedSet<&'static str>,
     /// The topic name for each topic id that was sent in a response. Clients learn topic ids only from responses, so
     /// they can know no other ids.
-    topics_by_id: BTreeMap<TopicId, Topic>,
+    topics_by_id: SortedMap<TopicId, Topic>,
     /// The ids that responses have contained for each topic name, oldest first.
-    ids_by_topic: BTreeMap<Topic, Vec<TopicId>>,
+    ids_by_topic: SortedMap<Topic, Vec<TopicId>>,
     /// The largest number of partitions that a Metadata response has listed for each topic id.
-    partition_counts: BTreeMap<TopicId, usize>,
+    partition_counts: SortedMap<TopicId, usize>,
 }
 
 /// The header of a request, and the broker that receives it.

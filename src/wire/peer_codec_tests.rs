@@ -2,13 +2,13 @@
 //! builds this test, with `--cfg peer_codec`.
 
 use super::codec_tests::{decoded, encoded};
+use crate::collections::SortedSet;
 use crate::era::RELEASES;
 use crate::wire::fuzzing::Random;
 use crate::wire::{apis, schema};
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages as theirs;
 use kafka_protocol::protocol::{Decodable, Encodable, Request};
-use std::collections::BTreeSet;
 
 /// Decodes a message with `kafka-protocol`, and encodes it again.
 fn through<M: Decodable + Encodable>(mut bytes: Bytes, version: i16) -> Result<Bytes, String> {
@@ -58,7 +58,7 @@ fn kafka_protocol_reads_random_messages_and_writes_the_same_bytes() {
         !api.name().starts_with("Streams") && api.name() != "UnregisterController"
     };
     let offered = offered.filter(is_theirs).map(|api| api.key());
-    assert_eq!(offered.collect::<BTreeSet<_>>(), all.iter().map(|(key, ..)| *key).collect());
+    assert_eq!(offered.collect::<SortedSet<_>>(), all.iter().map(|(key, ..)| *key).collect());
     let mut random = Random::new(0);
     for (key, versions, codecs) in all {
         for (message, through) in schema::of(key).unwrap().iter().zip(codecs) {

@@ -1,5 +1,6 @@
 //! The crate's entry point: from a request frame to requests, and from their responses to a response frame.
 
+use crate::collections::SortedMap;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId};
@@ -77,7 +78,7 @@ impl Translator {
     }
 
     /// Sets the node of each KRaft controller.
-    pub fn set_controllers(&mut self, controllers: BTreeMap<BrokerId, NodeId>) {
+    pub fn set_controllers(&mut self, controllers: SortedMap<BrokerId, NodeId>) {
         self.cluster.controllers = controllers;
     }
 

@@ -1,16 +1,16 @@
 //! A test harness: ZooKeeper, client nodes with sessions, and a network without delay in which tests inject faults.
 
 use super::ZooKeeper;
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::{Era, RELEASES};
 use crate::ids::{CallId, ConnectionId, NodeId};
-use crate::messages::Request;
-use crate::messages::Response;
 use crate::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
+use crate::messages::{Request, Response};
 use crate::node::{Channel, ChannelEvent, Command, Delivery, Disconnected, Effect, Input, Node, ReplyTo};
 use crate::note::{Note, ZooKeeperNote};
 use crate::testing::TestEnv;
 use crate::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// A message in transit.
 #[allow(clippy::large_enum_variant, reason = "a test has only a few messages in transit")]
@@ -37,15 +37,15 @@ pub(crate) struct Bench<N> {
     /// The results that the client nodes have reported to their applications, each with the node's index.
     pub deliveries: Vec<(usize, Delivery)>,
     /// The isolated nodes: they can neither send, receive nor connect.
-    pub cut: BTreeSet<usize>,
+    pub cut: SortedSet<usize>,
     /// The client nodes that get no responses from ZooKeeper. Their requests still reach ZooKeeper.
-    pub deaf: BTreeSet<usize>,
+    pub deaf: SortedSet<usize>,
     /// An injected fault, as (node index, count). The node receives `count` more responses from ZooKeeper, and all
     /// later responses to that node are lost.
     pub answers_left: Option<(usize, u32)>,
     server: TestEnv,
     clients: Vec<TestEnv>,
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     queue: VecDeque<Message>,
 }
 
@@ -58,11 +58,11 @@ impl<N: Node> Bench<N> {
             nodes,
             notes: Vec::new(),
             deliveries: Vec::new(),
-            cut: BTreeSet::new(),
-            deaf: BTreeSet::new(),
+            cut: SortedSet::new(),
+            deaf: SortedSet::new(),
             answers_left: None,
             server: TestEnv::new(),
-            connections: BTreeMap::new(),
+            connections: SortedMap::new(),
             queue: VecDeque::new(),
         };
         for client in 0..bench.nodes.len() {

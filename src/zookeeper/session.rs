@@ -16,6 +16,7 @@
 //! requests in flight (`zookeeper.max.in.flight.requests`), and authentication. Operations submitted after
 //! [`Session::close`] never complete.
 
+use crate::collections::SortedSet;
 use crate::ids::{CallId, NodeId};
 use crate::messages::Response;
 use crate::messages::zookeeper::{
@@ -25,7 +26,7 @@ use crate::messages::zookeeper::{
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Purpose};
 use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// Identifies which component of a node submitted operations to the ZooKeeper session. That component receives the
 /// results.
@@ -136,9 +137,9 @@ struct Submission {
 /// The active watches, as the client tracks them (`ZKWatchManager`).
 #[derive(Clone, Debug, Default)]
 struct Watched {
-    data: BTreeSet<Path>,
-    exists: BTreeSet<Path>,
-    children: BTreeSet<Path>,
+    data: SortedSet<Path>,
+    exists: SortedSet<Path>,
+    children: SortedSet<Path>,
 }
 
 /// The client side of a ZooKeeper session. Submitted operations are sent in order. Operations that are in flight when
@@ -563,7 +564,7 @@ impl Session {
 impl Watched {
     /// Returns all watched paths, or `None` if there are none.
     fn paths(&self) -> Option<WatchedPaths> {
-        let list = |paths: &BTreeSet<Path>| paths.iter().cloned().collect::<Vec<Path>>();
+        let list = |paths: &SortedSet<Path>| paths.iter().cloned().collect::<Vec<Path>>();
         let none = self.data.is_empty() && self.exists.is_empty() && self.children.is_empty();
         (!none).then(|| WatchedPaths {
             data: list(&self.data),

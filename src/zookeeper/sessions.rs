@@ -5,10 +5,10 @@
 //!    tick. Sessions therefore expire in buckets, up to one tick after their timeout.
 //! 3. At the tick, every session in the bucket expires, even if a request from it is still in the network.
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::ids::{ConnectionId, NodeId};
 use crate::messages::zookeeper::{Path, SessionId};
 use crate::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// ZooKeeper's `tickTime`, with its usual value.
 pub(super) const TICK: Micros = Micros::from_millis(2000);
@@ -25,14 +25,14 @@ pub(super) struct ServerSession {
     /// The session's connection, if it has one.
     pub connection: Option<ConnectionId>,
     /// The paths of the session's ephemeral znodes.
-    pub ephemerals: BTreeSet<Path>,
+    pub ephemerals: SortedSet<Path>,
 }
 
 /// All live sessions on the server.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions {
-    alive: BTreeMap<SessionId, ServerSession>,
-    by_connection: BTreeMap<ConnectionId, SessionId>,
+    alive: SortedMap<SessionId, ServerSession>,
+    by_connection: SortedMap<ConnectionId, SessionId>,
     opened: i64,
     /// The time of any one of ZooKeeper's periodic checks for expired sessions. All other checks are a multiple of
     /// `tickTime` before or after this time.
@@ -88,7 +88,7 @@ impl Sessions {
                 timeout,
                 expires_at,
                 connection: Some(connection),
-                ephemerals: BTreeSet::new(),
+                ephemerals: SortedSet::new(),
             },
         );
         self.by_connection.insert(connection, session);

@@ -6,10 +6,11 @@
 //! Left out: ACLs, quotas, containers, time-to-live, and children of ephemeral znodes (Kafka has none).
 
 use super::znode::{PartitionState, TOPICS, ZnodeData};
+use crate::collections::{SortedMap, SortedSet};
 use crate::ids::{Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, Path, SessionId, Stat, ZkError};
 use crate::partition_map::PartitionMap;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The path of the root znode.
@@ -27,7 +28,7 @@ pub(super) struct Znode {
     /// The zxid of the last transaction that changed this znode's children (`pzxid`).
     pub children_zxid: i64,
     /// The names of this znode's children.
-    pub children: BTreeSet<Path>,
+    pub children: SortedSet<Path>,
     /// The number of children ever created, which is the suffix of the next sequential child (`cversion`).
     created_children: u32,
 }
@@ -38,7 +39,7 @@ impl Znode {
             data,
             stat: Stat { czxid: zxid, mzxid: zxid, version: ZkVersion(0), ephemeral_owner },
             children_zxid: zxid,
-            children: BTreeSet::new(),
+            children: SortedSet::new(),
             created_children: 0,
         }
     }
@@ -58,7 +59,7 @@ pub(super) enum Change {
 /// All znodes, by path.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
-    znodes: BTreeMap<Path, Arc<Znode>>,
+    znodes: SortedMap<Path, Arc<Znode>>,
     /// An index of the partition state znodes.
     states: PartitionMap<Arc<Znode>>,
     states_version: u64,
@@ -102,7 +103,7 @@ impl Tree {
     pub fn new() -> Tree {
         let root = Arc::new(Znode::new(ZnodeData::Empty, 0, None));
         Tree {
-            znodes: BTreeMap::from([(ROOT.into(), root)]),
+            znodes: SortedMap::from([(ROOT.into(), root)]),
             states: PartitionMap::default(),
             states_version: 0,
             assignments_version: 0,

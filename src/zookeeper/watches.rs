@@ -5,11 +5,11 @@
 //! connection on the same znode are merged and fire once.
 
 use super::tree::{Change, parent};
+use crate::collections::{SortedMap, SortedSet};
 use crate::ids::ConnectionId;
 use crate::messages::zookeeper::{Path, WatchEvent, WatchKind};
-use std::collections::{BTreeMap, BTreeSet};
 
-type Table = BTreeMap<Path, BTreeSet<ConnectionId>>;
+type Table = SortedMap<Path, SortedSet<ConnectionId>>;
 
 /// All data watches and child watches on the server.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +32,7 @@ impl Watches {
     /// Removes the watches that a change triggers, and returns their notifications in the order of sending.
     pub fn fire(&mut self, change: &Change) -> Vec<(ConnectionId, WatchEvent)> {
         let mut fired = Vec::new();
-        let mut notify = |watchers: Option<BTreeSet<ConnectionId>>, path: &Path, kind| {
+        let mut notify = |watchers: Option<SortedSet<ConnectionId>>, path: &Path, kind| {
             for connection in watchers.into_iter().flatten() {
                 fired.push((connection, WatchEvent { path: path.clone(), kind }));
             }

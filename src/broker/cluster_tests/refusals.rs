@@ -15,6 +15,7 @@
 
 use super::requests::*;
 use super::{Cluster, kraft, tp};
+use crate::collections::SortedSet;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -27,7 +28,6 @@ use crate::time::Micros;
 use crate::zookeeper::znode::{ZnodeData, broker_path};
 use KafkaError::*;
 use To::*;
-use std::collections::BTreeSet;
 
 const TOPICS: [&str; 4] = ["t", "a.b", "__consumer_offsets", "__transaction_state"];
 
@@ -444,7 +444,7 @@ pub(super) fn ask<N: Node>(network: &mut Network<N>, node: usize, request: Reque
 /// All error codes in a response, whatever its API.
 fn errors(response: &Option<Response>) -> Vec<KafkaError> {
     let text = format!("{response:?}");
-    let words: BTreeSet<&str> = text.split(|letter: char| !letter.is_alphanumeric()).collect();
+    let words: SortedSet<&str> = text.split(|letter: char| !letter.is_alphanumeric()).collect();
     KafkaError::ALL.iter().copied().filter(|error| words.contains(format!("{error:?}").as_str())).collect()
 }
 

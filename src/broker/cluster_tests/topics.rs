@@ -2,6 +2,7 @@
 
 use super::{Cluster, kraft, tp};
 use crate::admin::MAX_PARTITIONS;
+use crate::collections::SortedSet;
 use crate::era::Era;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId};
@@ -19,7 +20,6 @@ use crate::node::Node;
 use crate::testing::network::Network;
 use crate::time::Micros;
 use KafkaError::*;
-use std::collections::BTreeSet;
 
 const TIMEOUT: Micros = Micros::from_millis(500);
 
@@ -289,7 +289,7 @@ fn with_kraft_metadata_names_a_random_live_broker_as_the_controller() {
     cluster.network.kill(3);
     cluster.network.run(15_000);
     let mut client = Client { network: &mut cluster.network, broker: 2 };
-    let named: BTreeSet<_> = (0..20).map(|_| client.metadata("t", false).metadata.controller).collect();
+    let named: SortedSet<_> = (0..20).map(|_| client.metadata("t", false).metadata.controller).collect();
     assert_eq!(named, [Some(BrokerId(1)), Some(BrokerId(2))].into());
 }
 

@@ -13,6 +13,7 @@
 //! Left out: 2.7 polls for changes to send every 50 ms. This queue sends immediately, as 2.8 does.
 
 use crate::broker::replica::leader::IsrProposal;
+use crate::collections::SortedMap;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -22,7 +23,6 @@ use crate::node::Disconnected;
 use crate::rules::isr_answer::IsrAnswer;
 use crate::rules::quorum::isr_order::IsrOrder;
 use crate::time::Micros;
-use std::collections::BTreeMap;
 
 /// A function that returns the broker epoch of each member of a partition's proposed ISR (KIP-903). For a follower,
 /// this is the broker epoch that it sent in its last Fetch request.
@@ -34,7 +34,7 @@ pub const RETRY_BACKOFF: Micros = Micros::from_millis(50);
 /// One broker's queue of ISR changes for the controller.
 #[derive(Clone, Debug, Default)]
 pub struct AlterPartitionQueue {
-    queued: BTreeMap<TopicPartition, QueuedChange>,
+    queued: SortedMap<TopicPartition, QueuedChange>,
     in_flight: Option<InFlight>,
     backing_off: bool,
     count: u64,

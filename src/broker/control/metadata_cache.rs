@@ -9,7 +9,7 @@
 //!
 //! Left out: multiple listeners (a broker has one).
 
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::error::KafkaError;
 use crate::group::topics::TopicInfo;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
@@ -32,7 +32,7 @@ pub struct MetadataCache {
 
 #[derive(Clone, Debug, Default)]
 struct MetadataSnapshot {
-    topics: BTreeMap<Topic, BTreeMap<i32, LeaderAndIsrPartition>>,
+    topics: SortedMap<Topic, SortedMap<i32, LeaderAndIsrPartition>>,
     topic_ids: BTreeMap<Topic, TopicId>,
     live: Vec<(BrokerId, NodeId)>,
     racks: Vec<(BrokerId, Arc<str>)>,
@@ -107,7 +107,7 @@ impl MetadataCache {
     }
 
     /// Returns the name of each topic that has an id.
-    pub(in crate::broker) fn topic_names(&self) -> BTreeMap<TopicId, Topic> {
+    pub(in crate::broker) fn topic_names(&self) -> SortedMap<TopicId, Topic> {
         self.snapshot.topic_ids.iter().map(|(topic, id)| (*id, *topic)).collect_map()
     }
 
@@ -118,7 +118,7 @@ impl MetadataCache {
 
     /// Returns the number of partitions of all topics.
     pub(in crate::broker) fn partition_count(&self) -> usize {
-        self.snapshot.topics.values().map(BTreeMap::len).sum()
+        self.snapshot.topics.values().map(SortedMap::len).sum()
     }
 
     /// Returns the rack of a live broker, if it has one.

@@ -17,6 +17,7 @@
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
+use crate::collections::SortedMap;
 use crate::config::TopicConfig;
 use crate::disk::DiskError;
 use crate::error::KafkaError;
@@ -30,7 +31,6 @@ use crate::messages::describe_log_dirs::{
 use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
 use crate::time::Time;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The state of a broker's log directories.
@@ -42,10 +42,10 @@ pub(in crate::broker) struct LogDirectories {
     /// The contents of the last high watermark checkpoint of each directory.
     pub(super) high_watermarks_written: Vec<Written>,
     /// The offline replicas, each with its directory if the broker knows it.
-    offline: BTreeMap<TopicPartition, Option<usize>>,
+    offline: SortedMap<TopicPartition, Option<usize>>,
     /// The log directory that AlterReplicaLogDirs requested for each replica that this broker does not host yet. The
     /// broker creates the replica in that directory.
-    pub preferred: BTreeMap<TopicPartition, usize>,
+    pub preferred: SortedMap<TopicPartition, usize>,
     /// The logs found at start-up that conflict with a log that is already loaded. They have the same topic name and
     /// partition number, but a different topic id.
     pub(super) namesakes: Vec<Partition>,

@@ -22,7 +22,7 @@
 //! - From 3.8 on, Kafka has eight caches, each with an eighth of the slots (KAFKA-9401).
 
 use super::fetch_read::CheckedPartition;
-use crate::collections::SharedSort;
+use crate::collections::{SharedSort, SortedMap};
 use crate::config::BrokerConfig;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
@@ -33,7 +33,6 @@ use crate::rules::Rules;
 use crate::rules::session_epochs::SessionEpochs;
 use crate::rules::session_order::SessionOrder;
 use crate::time::{Micros, Time, Timestamp};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The time after which a session may be evicted (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
@@ -59,7 +58,7 @@ const MOST_PARTITIONS: usize = 20_000;
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct FetchSessions {
     /// The sessions, by session id.
-    sessions: BTreeMap<i32, FetchSession>,
+    sessions: SortedMap<i32, FetchSession>,
     readers: Readers,
     /// The fetch sessions that hold a follower's last fetch time which has not been copied to the leader's state for
     /// each partition yet. Each entry is (follower id, session id).
@@ -152,7 +151,7 @@ impl FetchSessions {
     /// Creates an empty session cache.
     pub fn new(config: &BrokerConfig, rules: &Rules) -> FetchSessions {
         FetchSessions {
-            sessions: BTreeMap::new(),
+            sessions: SortedMap::new(),
             readers: Readers::default(),
             deferred: Vec::new(),
             slots: config.fetch_sessions as usize,
@@ -561,7 +560,7 @@ struct Readers {
     dense: PartitionMap<Vec<i32>>,
     /// The session ids for partitions outside `DENSE_PARTITIONS`. A session can contain any partition number, because
     /// the partition need not exist.
-    sparse: BTreeMap<TopicPartition, Vec<i32>>,
+    sparse: SortedMap<TopicPartition, Vec<i32>>,
 }
 
 impl Readers {
@@ -657,7 +656,7 @@ mod tests {
         ] {
             let mut env = TestEnv::new();
             let mut sessions = FetchSessions {
-                sessions: BTreeMap::new(),
+                sessions: SortedMap::new(),
                 readers: Readers::default(),
                 deferred: Vec::new(),
                 slots: 1,

@@ -13,7 +13,7 @@
 //! Version 0 has no lookup by record timestamp. It lists segment boundaries instead.
 
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
@@ -58,9 +58,9 @@ impl ReplicaManager {
         let replica = request.replica;
         let committed_only = request.isolation == IsolationLevel::ReadCommitted;
         let mut partitions = Vec::with_capacity(request.partitions.len());
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let named = request.partitions.iter().map(|(tp, ..)| *tp);
-        let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect_set();
+        let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect_btree_set();
         for (tp, query, epoch) in request.partitions {
             let listed = match duplicates.contains(&tp) {
                 true => Err(KafkaError::InvalidRequest),

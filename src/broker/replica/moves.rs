@@ -19,6 +19,7 @@
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
+use crate::collections::SortedMap;
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::CopyError;
@@ -27,7 +28,6 @@ use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterR
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The pause between two copy steps of an unthrottled move to another log directory. Disk operations take extra time.
@@ -36,7 +36,7 @@ const STEP: Micros = Micros::from_millis(1);
 /// The replicas of a broker that are moving to another log directory.
 #[derive(Clone, Default, Debug)]
 pub(in crate::broker) struct ReplicaMoves {
-    all: BTreeMap<TopicPartition, ReplicaMove>,
+    all: SortedMap<TopicPartition, ReplicaMove>,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`, if it is set.
     throttle: Option<u64>,
     /// Whether a move must wait until the KRaft cluster metadata assigns the replica to its new log directory

@@ -15,6 +15,7 @@
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::collections::SortedMap;
 use crate::config::{ThrottleSide, parse_number};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::fetch::{FetchResponse, FetchedPartition};
@@ -22,7 +23,6 @@ use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::quota::Rate;
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// How a leader's replication throttle affects one partition of a Fetch request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -42,7 +42,7 @@ pub(in crate::broker) struct Throttles {
     follower: Throttle,
     /// The last time that a throttle held back each follower of a partition, and the limit at that time. The follower
     /// may be this broker.
-    held_back: BTreeMap<(TopicPartition, BrokerId), (Time, u64)>,
+    held_back: SortedMap<(TopicPartition, BrokerId), (Time, u64)>,
     /// How long a follower still counts as throttled after it was last held back. This time covers the pause between
     /// two bursts of throttled traffic.
     longest_pause: Micros,
@@ -108,7 +108,7 @@ impl ReplicaManager {
         let between_fetches = self.config.replica_fetch_backoff + self.config.replica_fetch_wait_max;
         let longest_pause =
             window.sample.0.saturating_mul(u64::from(window.samples)).saturating_add(between_fetches.0);
-        Throttles { leader, follower, held_back: BTreeMap::new(), longest_pause: Micros(longest_pause) }
+        Throttles { leader, follower, held_back: SortedMap::new(), longest_pause: Micros(longest_pause) }
     }
 
     /// Returns whether the topic lists this broker's replica of a partition as throttled.

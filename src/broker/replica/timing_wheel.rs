@@ -250,7 +250,7 @@ impl SystemTimer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::BTreeSet;
+    use crate::collections::SortedSet;
 
     #[test]
     fn a_task_moves_to_a_lower_wheel_when_its_bucket_expires() {
@@ -285,7 +285,7 @@ mod tests {
                 (state >> 24) % limit
             };
             let mut now = Time(below(1 << 36));
-            let (mut timer, mut queue) = (SystemTimer::new(now), BTreeSet::<(Time, u32)>::new());
+            let (mut timer, mut queue) = (SystemTimer::new(now), SortedSet::<(Time, u32)>::new());
             for _ in 0..500 {
                 // Half of the spans are whole ticks of a wheel, which gives equal deadlines and bucket boundaries.
                 let tick = 1000 * WHEEL_SIZE.pow(below(5) as u32);

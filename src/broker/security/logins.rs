@@ -12,6 +12,7 @@
 use super::Security;
 use crate::broker::Broker;
 use crate::broker::apis::RequestContext;
+use crate::collections::SortedMap;
 use crate::common::sasl::{Accounts, Mechanism};
 use crate::config::SecurityConfig;
 use crate::era::{Era, Release, ReleaseRange};
@@ -27,7 +28,7 @@ use crate::node::{Effect, Env, ReplyTo};
 use crate::note::{BrokerNote, Note};
 use crate::security::Stored;
 use crate::time::{Micros, Time, Timestamp};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The releases with re-authentication, whose error messages say which kind of login has failed (KIP-368).
@@ -42,7 +43,7 @@ const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Logins {
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     /// The failed logins, each with the time at which the broker responds, if it does, and closes the connection.
     failures: VecDeque<(Time, ReplyTo, Option<Response>)>,
 }

@@ -9,7 +9,7 @@ use super::Broker;
 use super::apis::RequestContext;
 use super::control::ControlPlane;
 use super::data_plane::DataPlane;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::common::acl::Operation;
 use crate::common::sasl::{ANONYMOUS, Accounts};
 use crate::error::ErrorCode;
@@ -34,9 +34,9 @@ pub(in crate::broker) struct Security {
     accounts: Arc<Accounts>,
     logins: Logins,
     /// The requests whose responses must still be completed, each with its user.
-    screened: BTreeMap<ReplyTo, (Arc<str>, Withheld)>,
+    screened: SortedMap<ReplyTo, (Arc<str>, Withheld)>,
     /// The denials that were reported since the ACLs last changed, each with its user.
-    reported: BTreeSet<(Arc<str>, Denial)>,
+    reported: SortedSet<(Arc<str>, Denial)>,
 }
 
 impl Security {
@@ -102,7 +102,7 @@ impl DataPlane {
     /// Applies an entity that the broker has read from ZooKeeper or written there.
     pub(in crate::broker) fn set_entity(&mut self, entity: Arc<str>, settings: &BTreeMap<String, String>) {
         let settings: Settings =
-            settings.iter().map(|(name, value)| (name[..].into(), value[..].into())).collect_map();
+            settings.iter().map(|(name, value)| (name[..].into(), value[..].into())).collect_btree_map();
         Arc::make_mut(&mut self.stored).set(entity, settings);
         self.security.iter_mut().for_each(|security| security.reported.clear());
         self.update_client_quotas();
@@ -143,7 +143,7 @@ impl DataPlane {
             let topics = self.groups.topics().iter().map(|info| info.topic);
             let hidden =
                 topics.filter(|topic| access.is_some_and(|access| !access.may_describe(topic.name())));
-            let hidden = hidden.collect_set();
+            let hidden = hidden.collect_btree_set();
             self.groups.make_mut().hide_topics(group, hidden);
         }
     }

@@ -23,6 +23,7 @@ mod state_topic;
 
 use super::Broker;
 use super::data_plane::DataPlane;
+use crate::collections::SortedMap;
 use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicId, TopicPartition};
 use crate::node::{Env, Input};
@@ -34,20 +35,19 @@ use persister::{Caller, Persister};
 use requests::Waiting;
 use sessions::Sessions;
 use state_topic::StateTopic;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A broker's state for share groups.
 #[derive(Clone, Debug)]
 pub(super) struct Shares {
-    partitions: BTreeMap<SharePartitionKey, Led>,
+    partitions: SortedMap<SharePartitionKey, Led>,
     sessions: Sessions,
     /// The ShareFetch and ShareAcknowledge requests that have no response yet, oldest first.
-    requests: BTreeMap<u64, Waiting>,
+    requests: SortedMap<u64, Waiting>,
     persister: Persister,
     state_topic: StateTopic,
     /// The topics in the metadata cache, and the version of that cache.
-    topics: (Arc<BTreeMap<TopicId, Topic>>, u64),
+    topics: (Arc<SortedMap<TopicId, Topic>>, u64),
     /// The changes of the current step, or of the last one.
     changes: Vec<Change>,
     /// The last id of a request, a load or a write.
@@ -153,9 +153,9 @@ impl DataPlane {
     ) -> T {
         let mut shares = self.shares.take().unwrap_or_else(|| {
             Box::new(Shares {
-                partitions: BTreeMap::new(),
+                partitions: SortedMap::new(),
                 sessions: Sessions::default(),
-                requests: BTreeMap::new(),
+                requests: SortedMap::new(),
                 persister: Persister::new(&self.config, &self.era),
                 state_topic: StateTopic::new(&self.config, &self.era, env.now),
                 topics: Default::default(),

@@ -4,7 +4,7 @@
 use super::Shares;
 use super::persister::{Caller, Results};
 use crate::broker::data_plane::DataPlane;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::messages::describe_share_group_offsets::{
@@ -13,7 +13,6 @@ use crate::messages::describe_share_group_offsets::{
 use crate::messages::share_state::StateCall;
 use crate::node::{Env, ReplyTo};
 use crate::share::SharePartitionKey;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A request that waits for other brokers.
@@ -23,7 +22,7 @@ pub(super) struct Describing {
     group: Arc<str>,
     partitions: Vec<ShareOffset>,
     /// Once the start offsets are known: the partition and the finished records of each entry that has a lag.
-    lagging: Option<BTreeMap<usize, (TopicPartition, i32)>>,
+    lagging: Option<SortedMap<usize, (TopicPartition, i32)>>,
 }
 
 impl DataPlane {
@@ -62,7 +61,7 @@ impl DataPlane {
             };
             partitions.extend(numbers.into_iter().map(entry));
         }
-        let keys: BTreeSet<_> = partitions.iter().filter_map(|entry| key_of(&group, entry)).collect_set();
+        let keys: SortedSet<_> = partitions.iter().filter_map(|entry| key_of(&group, entry)).collect_set();
         let calls = keys.into_iter().map(|key| (key, StateCall::Summarize)).collect();
         let describing = Describing { reply_to, group, partitions, lagging: None };
         self.with_shares(env, |shares, _, _| {
@@ -84,7 +83,7 @@ impl Shares {
         env: &mut Env<'_>,
     ) {
         let Some(lagging) = describing.lagging else {
-            let mut lagging = BTreeMap::new();
+            let mut lagging = SortedMap::new();
             for (index, entry) in describing.partitions.iter_mut().enumerate() {
                 // A partition whose state cannot be read is reported like one without a state.
                 let Some(key) = key_of(&describing.group, entry) else { continue };

@@ -10,6 +10,7 @@ use super::partitions::Write;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::groups::InternalTopic;
 use crate::client::{ExponentialBackoff, NetworkClient, Readiness, Route};
+use crate::collections::SortedMap;
 use crate::common::{Component, SHARE_STATE_TOPIC};
 use crate::config::BrokerConfig;
 use crate::coordinator::partition_for;
@@ -24,7 +25,7 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Env, Input};
 use crate::share::SharePartitionKey;
 use crate::time::{Micros, Time};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 const MOST_ATTEMPTS: u32 = 5;
 const PAUSES: (Micros, Micros) = (Micros::from_millis(1_000), Micros::from_millis(30_000));
@@ -42,8 +43,8 @@ pub(super) enum Caller {
 /// The results of a list of calls.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Results {
-    pub states: BTreeMap<SharePartitionKey, StateResult>,
-    pub end_offsets: BTreeMap<TopicPartition, Result<Offset, ErrorCode>>,
+    pub states: SortedMap<SharePartitionKey, StateResult>,
+    pub end_offsets: SortedMap<TopicPartition, Result<Offset, ErrorCode>>,
 }
 
 impl Results {
@@ -81,12 +82,12 @@ impl Call {
 pub(super) struct Persister {
     network: NetworkClient,
     /// For each list: its caller, the number of calls without a result, and the results.
-    lists: BTreeMap<u64, (Caller, usize, Results)>,
+    lists: SortedMap<u64, (Caller, usize, Results)>,
     last_list: u64,
     /// The calls without a destination, each with the end of its pause.
     paused: Vec<(Time, Call)>,
-    unsent: BTreeMap<NodeId, Vec<Call>>,
-    in_flight: BTreeMap<CallId, Vec<Call>>,
+    unsent: SortedMap<NodeId, Vec<Call>>,
+    in_flight: SortedMap<CallId, Vec<Call>>,
     /// The end of the earliest reconnect back-off that an unsent call waits for.
     reconnect_at: Time,
     completed: VecDeque<(Caller, Results)>,
@@ -96,11 +97,11 @@ impl Persister {
     pub fn new(config: &BrokerConfig, era: &Era) -> Persister {
         Persister {
             network: NetworkClient::between_brokers(config, era, Component::SharePersister),
-            lists: BTreeMap::new(),
+            lists: SortedMap::new(),
             last_list: 0,
             paused: Vec::new(),
-            unsent: BTreeMap::new(),
-            in_flight: BTreeMap::new(),
+            unsent: SortedMap::new(),
+            in_flight: SortedMap::new(),
             reconnect_at: Time::NEVER,
             completed: VecDeque::new(),
         }
@@ -243,7 +244,7 @@ impl Persister {
                 .into_iter()
                 .for_each(|call| self.fail(call, true, ErrorCode::UNSUPPORTED_VERSION, env));
         };
-        let (mut states, mut partitions) = (Vec::new(), BTreeMap::new());
+        let (mut states, mut partitions) = (Vec::new(), SortedMap::new());
         for call in &calls {
             match call.question.clone() {
                 Question::State(key, call) => states.push((key, call)),

@@ -10,7 +10,7 @@ use super::sessions::{SessionKey, key_of};
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::security::read_error;
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedSet};
 use crate::error::ErrorCode;
 use crate::ids::ConnectionId;
 use crate::messages::share_acknowledge::{
@@ -22,7 +22,6 @@ use crate::note::{GroupNote, Note};
 use crate::security::Access;
 use crate::share::{AcknowledgeType, SharePartitionKey, TopicIdPartition};
 use crate::time::Time;
-use std::collections::BTreeSet;
 
 /// The longest member id that a leader accepts, which is a UUID in its usual form.
 const LONGEST_MEMBER_ID: usize = 36;
@@ -259,7 +258,7 @@ impl Shares {
             }
         }
         let errors = fetched.iter().flatten().map(|(partition, result)| (partition, result.as_ref().err()));
-        let errors: BTreeSet<(TopicIdPartition, ErrorCode)> = errors
+        let errors: SortedSet<(TopicIdPartition, ErrorCode)> = errors
             .chain(response.results.iter().map(|(partition, result)| (partition, result.as_ref().err())))
             .filter_map(|(partition, error)| Some((*partition, *error?)))
             .collect_set();

@@ -3,13 +3,12 @@
 //! A member has one session at each broker from which it fetches. The session remembers its partitions, and ends with
 //! the connection that has opened it. Each request must have the next epoch of the session.
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::error::ErrorCode;
 use crate::ids::{ConnectionId, TopicPartition};
 use crate::messages::share_acknowledge::{CLOSE, OPEN, ShareAcknowledgeRequest};
 use crate::messages::share_fetch::ShareFetchRequest;
 use crate::share::TopicIdPartition;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A group id and a member id.
@@ -23,16 +22,16 @@ pub(super) struct Session {
     /// The partitions. One that has returned records moves to the end.
     pub partitions: Vec<TopicIdPartition>,
     /// The partitions that the next response must name even without records: new ones, and those after an error.
-    pub unreported: BTreeSet<TopicIdPartition>,
+    pub unreported: SortedSet<TopicIdPartition>,
     /// The partitions whose topic has existed while they were in the session.
-    named: BTreeSet<TopicIdPartition>,
+    named: SortedSet<TopicIdPartition>,
 }
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sessions {
-    by_member: BTreeMap<SessionKey, Session>,
+    by_member: SortedMap<SessionKey, Session>,
     /// The last session that each open connection has opened.
-    by_connection: BTreeMap<ConnectionId, SessionKey>,
+    by_connection: SortedMap<ConnectionId, SessionKey>,
     /// The connections among those that the client has closed.
     gone: Vec<ConnectionId>,
 }
@@ -77,8 +76,8 @@ impl Sessions {
                 connection,
                 epoch: 1,
                 partitions: Vec::new(),
-                unreported: BTreeSet::new(),
-                named: BTreeSet::new(),
+                unreported: SortedSet::new(),
+                named: SortedSet::new(),
             })
         };
         if epoch == CLOSE {

@@ -3,6 +3,7 @@
 
 use crate::broker::coordinator_log::AppendedBatches;
 use crate::broker::data_plane::DataPlane;
+use crate::collections::SortedMap;
 use crate::common::SHARE_STATE_TOPIC;
 use crate::config::BrokerConfig;
 use crate::coordinator::NEXT_STEP;
@@ -13,7 +14,6 @@ use crate::messages::{ApiKey, Request};
 use crate::node::{Env, ReplyTo};
 use crate::share::{Change, ShareCoordinator};
 use crate::time::Time;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The default of `share.coordinator.load.buffer.size`.
@@ -24,7 +24,7 @@ pub(super) struct StateTopic {
     pub coordinator: ShareCoordinator,
     appended: AppendedBatches,
     /// The requests that have no response yet, each with the results of its calls so far.
-    requests: BTreeMap<u64, (ReplyTo, ApiKey, Vec<Option<StateResult>>)>,
+    requests: SortedMap<u64, (ReplyTo, ApiKey, Vec<Option<StateResult>>)>,
     /// When the coordinator next continues to load, prunes its partitions, and repeats old snapshots.
     load_at: Time,
     prune_at: Time,
@@ -70,7 +70,7 @@ impl StateTopic {
         StateTopic {
             coordinator: ShareCoordinator::new(config, era),
             appended: AppendedBatches::new(Topic::new(SHARE_STATE_TOPIC)),
-            requests: BTreeMap::new(),
+            requests: SortedMap::new(),
             load_at: Time::NEVER,
             prune_at: now + config.share.prune_interval,
             snapshot_at: now + config.share.cold_snapshot_interval,
@@ -80,8 +80,8 @@ impl StateTopic {
     /// Handles a change of the broker's metadata from the topics `before` to those `after`.
     pub fn on_topics(
         &mut self,
-        before: &BTreeMap<TopicId, Topic>,
-        after: &BTreeMap<TopicId, Topic>,
+        before: &SortedMap<TopicId, Topic>,
+        after: &SortedMap<TopicId, Topic>,
         data: &DataPlane,
         env: &Env<'_>,
     ) {

@@ -18,9 +18,9 @@ use super::general::without;
 use super::java_map::{JavaMap, JavaSet};
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::ids::TopicPartition;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// The partitions that the members claim to own.
 pub(super) struct Claimed<'a> {
@@ -35,7 +35,7 @@ pub(super) struct Claimed<'a> {
 /// changes owner to its new owner. The previous owner must revoke such a partition first.
 pub(super) struct ConstrainedAssignment<'a> {
     pub(super) assigned: Assigned<'a>,
-    pub(super) transferring: BTreeMap<TopicPartition, &'a str>,
+    pub(super) transferring: SortedMap<TopicPartition, &'a str>,
 }
 
 fn all_sorted(group: &Group<'_>) -> Vec<TopicPartition> {
@@ -57,9 +57,9 @@ pub(super) fn assign_by_capacity<'a>(
 ) -> Result<ConstrainedAssignment<'a>, Thrown> {
     let total = group.total();
     let (min, max) = (total / claimed.owned.len(), total.div_ceil(claimed.owned.len()));
-    let mut left: BTreeSet<TopicPartition> = all_sorted(group).into_iter().collect_set();
+    let mut left: BTreeSet<TopicPartition> = all_sorted(group).into_iter().collect_btree_set();
     let mut revoked: BTreeSet<TopicPartition> = BTreeSet::new();
-    let mut transferring = BTreeMap::new();
+    let mut transferring = SortedMap::new();
     let mut assigned = JavaMap::default();
     let (mut unfilled, mut at_min, mut at_max) = (Vec::new(), VecDeque::new(), VecDeque::new());
     for (member, owned) in claimed.owned.iter() {
@@ -145,9 +145,9 @@ pub(super) fn assign_by_quota<'a>(
         at_min: VecDeque::new(),
         fixed_in_3_7_1: group.era.rules.sticky_assignor.counts_by_rack(),
         assigned: JavaMap::default(),
-        revoked: BTreeMap::new(),
+        revoked: SortedMap::new(),
         doubly: claimed.doubly,
-        transferring: BTreeMap::new(),
+        transferring: SortedMap::new(),
     };
     let mut kept = Vec::new();
     for (member, owned) in claimed.owned.iter() {
@@ -186,9 +186,9 @@ struct Quotas<'r, 'a> {
     fixed_in_3_7_1: bool,
     assigned: Assigned<'a>,
     /// The revoked partitions, each with its previous owner.
-    revoked: BTreeMap<TopicPartition, &'a str>,
+    revoked: SortedMap<TopicPartition, &'a str>,
     doubly: JavaSet<TopicPartition>,
-    transferring: BTreeMap<TopicPartition, &'a str>,
+    transferring: SortedMap<TopicPartition, &'a str>,
 }
 
 impl<'a> Quotas<'_, 'a> {

@@ -6,10 +6,10 @@
 
 use super::sticky::{self, Claims, MemberData};
 use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown, remove_first};
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::TopicPartition;
 use bytes::{Buf, Bytes};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Computes the sticky assignment, but leaves a partition unassigned if it must move from a member that still owns it.
 pub(super) fn assign<'a>(group: &Group<'a>, state: &mut AssignorState) -> Result<Assigned<'a>, Thrown> {
@@ -30,9 +30,9 @@ pub(super) fn assign<'a>(group: &Group<'a>, state: &mut AssignorState) -> Result
 fn transferring_ownership<'a>(
     group: &Group<'a>,
     assigned: &Assigned<'a>,
-) -> BTreeMap<TopicPartition, &'a str> {
-    let mut added = BTreeMap::new();
-    let mut revoked = BTreeSet::new();
+) -> SortedMap<TopicPartition, &'a str> {
+    let mut added = SortedMap::new();
+    let mut revoked = SortedSet::new();
     for (member, partitions) in assigned.iter() {
         let owned = &group.subscription(member).owned;
         let gets = partitions.iter().copied().filter(|partition| !owned.contains(partition));

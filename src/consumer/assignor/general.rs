@@ -17,16 +17,15 @@ use super::java_map::{JavaMap, JavaSet};
 use super::movements::PartitionMovements;
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown, remove_first};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use crate::ids::{Topic, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The previous owner of each partition: a member id, and the group generation in which that member owned the
 /// partition.
 pub(super) type Previous<'a> = JavaMap<TopicPartition, (&'a str, i32)>;
 
 /// Members sorted by their number of partitions, then by member id (`SubscriptionComparator`).
-type ByLoad<'a> = BTreeSet<(usize, &'a str)>;
+type ByLoad<'a> = SortedSet<(usize, &'a str)>;
 
 /// Computes a sticky assignment with Kafka's general algorithm, which allows members to have different subscriptions.
 /// `current` has the partitions that each member owns now. `previous` has the owners from older group generations.
@@ -61,7 +60,7 @@ struct Balancer<'g, 'a> {
     current: Assigned<'a>,
     previous: Previous<'a>,
     /// The current owner of each partition.
-    owner: BTreeMap<TopicPartition, &'a str>,
+    owner: SortedMap<TopicPartition, &'a str>,
     by_load: ByLoad<'a>,
     movements: PartitionMovements<'a>,
     /// Whether the sticky assignor has taken a partition away from its current owner. This happens if the owner has
@@ -95,7 +94,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
                 current.put(*member, Vec::new());
             }
         }
-        let mut owner = BTreeMap::new();
+        let mut owner = SortedMap::new();
         for (member, partitions) in current.iter() {
             for partition in partitions {
                 owner.insert(*partition, *member);
@@ -310,7 +309,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         if least + 1 >= most {
             return Ok(true);
         }
-        let mut owners: BTreeMap<TopicPartition, &str> = BTreeMap::new();
+        let mut owners: SortedMap<TopicPartition, &str> = SortedMap::new();
         for (member, partitions) in self.current.iter() {
             owners.extend(partitions.iter().map(|partition| (*partition, *member)));
         }

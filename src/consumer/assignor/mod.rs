@@ -26,7 +26,7 @@ mod range;
 mod round_robin;
 mod sticky;
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 pub use crate::common::{Assignor, CustomAssignment, CustomAssignor};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
@@ -34,7 +34,7 @@ use crate::ids::{Topic, TopicPartition};
 pub use crate::java_map;
 use bytes::Bytes;
 use java_map::{JavaMap, JavaSet};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -176,7 +176,10 @@ impl Assignor {
             Assignor::CooperativeSticky => cooperative_sticky::assign(&group, state)?,
             Assignor::Custom(custom) => custom.assign(&group),
         };
-        Ok(assigned.iter().map(|(member, partitions)| (Arc::from(*member), partitions.clone())).collect_map())
+        Ok(assigned
+            .iter()
+            .map(|(member, partitions)| (Arc::from(*member), partitions.clone()))
+            .collect_btree_map())
     }
 }
 
@@ -304,10 +307,10 @@ pub fn validate_cooperative(
     subscriptions: &[(Arc<str>, Subscription)],
     assigned: &Assignment,
 ) -> Result<(), String> {
-    let (mut revoked, mut added) = (BTreeSet::new(), BTreeSet::new());
+    let (mut revoked, mut added) = (SortedSet::new(), SortedSet::new());
     for (member, subscription) in subscriptions {
-        let owned: BTreeSet<_> = subscription.owned.iter().copied().collect_set();
-        let now: BTreeSet<_> = assigned.get(member).into_iter().flatten().copied().collect_set();
+        let owned: SortedSet<_> = subscription.owned.iter().copied().collect_set();
+        let now: SortedSet<_> = assigned.get(member).into_iter().flatten().copied().collect_set();
         revoked.extend(owned.difference(&now).copied());
         added.extend(now.difference(&owned).copied());
     }

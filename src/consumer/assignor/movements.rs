@@ -4,8 +4,8 @@
 
 use super::Thrown;
 use super::java_map::{JavaHash, JavaMap, JavaSet};
+use crate::collections::SortedMap;
 use crate::ids::{Topic, TopicPartition};
-use std::collections::BTreeMap;
 
 /// The source and the destination member of a partition move (`ConsumerPair`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -24,8 +24,8 @@ impl JavaHash for Pair<'_> {
 /// The partition moves made while computing one assignment.
 #[derive(Default)]
 pub(super) struct PartitionMovements<'a> {
-    by_topic: BTreeMap<Topic, JavaMap<Pair<'a>, JavaSet<TopicPartition>>>,
-    moved: BTreeMap<TopicPartition, Pair<'a>>,
+    by_topic: SortedMap<Topic, JavaMap<Pair<'a>, JavaSet<TopicPartition>>>,
+    moved: SortedMap<TopicPartition, Pair<'a>>,
 }
 
 impl<'a> PartitionMovements<'a> {

@@ -1,31 +1,30 @@
 //! Rack awareness of the sticky assignors, from 3.5 on (KIP-881; `RackInfo` of `AbstractStickyAssignor`).
 
 use super::Group;
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use crate::ids::TopicPartition;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether the assignor takes racks into account. It does if both of these conditions hold:
 ///
 /// - At least one group member is in the same rack as some replica.
 /// - At least one partition lacks a replica in a rack where another partition has one.
 pub(super) fn is_rack_aware<'r, 'a: 'r>(
-    consumer_racks: &BTreeSet<&str>,
-    racks: impl Iterator<Item = &'r BTreeSet<&'a str>> + Clone,
+    consumer_racks: &SortedSet<&str>,
+    racks: impl Iterator<Item = &'r SortedSet<&'a str>> + Clone,
 ) -> bool {
-    let all: BTreeSet<&str> = racks.clone().flatten().copied().collect_set();
+    let all: SortedSet<&str> = racks.clone().flatten().copied().collect_set();
     consumer_racks.iter().any(|rack| all.contains(rack)) && racks.clone().any(|racks| *racks != all)
 }
 
 /// The racks of members and partitions. Both maps are empty if rack-aware assignment does not apply.
 #[derive(Default)]
 pub(super) struct RackInfo<'a> {
-    consumer_racks: BTreeMap<&'a str, &'a str>,
-    partition_racks: BTreeMap<TopicPartition, BTreeSet<&'a str>>,
+    consumer_racks: SortedMap<&'a str, &'a str>,
+    partition_racks: SortedMap<TopicPartition, SortedSet<&'a str>>,
     /// For each partition, the number of group members that are in the same rack as one of its replicas. If any member
     /// has `client.rack` set, the sticky assignor sorts the partitions by this number. It does so even when it does not
     /// assign partitions by rack.
-    members_near: BTreeMap<TopicPartition, usize>,
+    members_near: SortedMap<TopicPartition, usize>,
 }
 
 impl<'a> RackInfo<'a> {
@@ -35,7 +34,7 @@ impl<'a> RackInfo<'a> {
         if !group.era.rules.sticky_assignor.knows_racks() {
             return RackInfo::default();
         }
-        let mut consumer_racks = BTreeMap::new();
+        let mut consumer_racks = SortedMap::new();
         for (member, subscription) in group.subscriptions.iter() {
             if let Some(rack) = subscription.rack.as_deref().filter(|rack| !rack.is_empty()) {
                 consumer_racks.insert(*member, rack);
@@ -46,12 +45,12 @@ impl<'a> RackInfo<'a> {
         }
         let partitions = group.partitions.keys().flat_map(|topic| group.partitions(*topic));
         let of = |partition| (partition, group.racks(partition).into_iter().collect_set());
-        let partition_racks: BTreeMap<_, _> = partitions.map(of).collect_map();
+        let partition_racks: SortedMap<_, _> = partitions.map(of).collect_map();
         let near =
-            |racks: &BTreeSet<&str>| consumer_racks.values().filter(|rack| racks.contains(*rack)).count();
+            |racks: &SortedSet<&str>| consumer_racks.values().filter(|rack| racks.contains(*rack)).count();
         let members_near =
             partition_racks.iter().map(|(partition, racks)| (*partition, near(racks))).collect_map();
-        let own: BTreeSet<&str> = consumer_racks.values().copied().collect_set();
+        let own: SortedSet<&str> = consumer_racks.values().copied().collect_set();
         if is_rack_aware(&own, partition_racks.values()) {
             RackInfo { consumer_racks, partition_racks, members_near }
         } else {

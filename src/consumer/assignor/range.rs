@@ -4,9 +4,8 @@
 use super::java_map::{Grouping, JavaMap};
 use super::racks::is_rack_aware;
 use super::{Assigned, Group};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::ids::{Topic, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Assigns ranges of partitions, topic by topic.
 pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
@@ -60,7 +59,7 @@ fn members_by_topic<'a>(group: &Group<'a>) -> JavaMap<Topic, Vec<&'a str>> {
 /// co-partitioned: one member gets partition N of all these topics. That member's rack must have a replica of each of
 /// these partitions.
 fn assign_with_racks<'a>(states: &mut [TopicState<'a>], assigned: &mut Assigned<'a>) {
-    let mut alike: BTreeMap<(Vec<&str>, usize), Vec<usize>> = BTreeMap::new();
+    let mut alike: SortedMap<(Vec<&str>, usize), Vec<usize>> = SortedMap::new();
     for (index, state) in states.iter().enumerate() {
         let members = state.members.iter().map(|(member, _)| *member).collect();
         alike.entry((members, state.racks.len())).or_default().push(index);
@@ -104,7 +103,7 @@ fn assign_with_racks<'a>(states: &mut [TopicState<'a>], assigned: &mut Assigned<
 }
 
 /// The replica racks of each partition of a topic. Empty if no subscriber has a rack.
-type Racks<'a> = BTreeMap<TopicPartition, BTreeSet<&'a str>>;
+type Racks<'a> = SortedMap<TopicPartition, SortedSet<&'a str>>;
 
 /// Returns whether rack-aware assignment may give this partition to this member. It may if the member has no
 /// `client.rack`, or if the partition has a replica in the member's rack.
@@ -143,9 +142,9 @@ impl<'a> TopicState<'a> {
                 named.push((member, rack(member)));
             }
         }
-        let consumer_racks: BTreeSet<&str> = named.iter().filter_map(|(_, rack)| *rack).collect_set();
+        let consumer_racks: SortedSet<&str> = named.iter().filter_map(|(_, rack)| *rack).collect_set();
         let racks: Racks<'a> = if consumer_racks.is_empty() {
-            BTreeMap::new()
+            SortedMap::new()
         } else {
             let of = |partition| (partition, group.racks(partition).into_iter().collect_set());
             group.partitions(topic).map(of).collect_map()

@@ -2,15 +2,14 @@
 //! not subscribe to the topic.
 
 use super::{Assigned, Group};
-use crate::collections::Collect;
-use std::collections::BTreeSet;
+use crate::collections::{Collect, SortedSet};
 
 /// Assigns partitions to members round-robin.
 pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
     let mut assigned = group.empty_assignment();
     let mut members: Vec<&str> = group.subscriptions.keys().copied().collect();
     group.era.rules.member_order.sort(&mut members, |member| group.subscription(member).instance.clone());
-    let topics: BTreeSet<_> = group
+    let topics: SortedSet<_> = group
         .subscriptions
         .values()
         .flat_map(|subscription| subscription.topics.iter().copied())

@@ -12,10 +12,11 @@ use super::general::{self, Previous};
 use super::java_map::{Grouping, JavaMap, JavaSet};
 use super::racks::RackInfo;
 use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown};
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The source from which a sticky assignor learns which partitions a member claims to own.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -37,7 +38,7 @@ pub(super) struct MemberData {
 /// The moving partitions are computed only if all members have the same subscription.
 pub(super) struct Outcome<'a> {
     pub(super) assigned: Assigned<'a>,
-    pub(super) transferring: Option<BTreeMap<TopicPartition, &'a str>>,
+    pub(super) transferring: Option<SortedMap<TopicPartition, &'a str>>,
 }
 
 impl Claims {
@@ -78,7 +79,7 @@ pub(super) fn assign<'a>(
     }
     let racks = RackInfo::new(group);
     if !rule.treats_equals_apart() {
-        let (current, previous) = claims_by_generation(group, claims, &BTreeSet::new());
+        let (current, previous) = claims_by_generation(group, claims, &SortedSet::new());
         let assigned = general::assign(group, &racks, current, previous)?;
         return Ok(Outcome { assigned, transferring: None });
     }
@@ -114,7 +115,7 @@ pub(super) fn assign<'a>(
 fn claims_by_generation<'a>(
     group: &Group<'a>,
     claims: Claims,
-    read: &BTreeSet<&str>,
+    read: &SortedSet<&str>,
 ) -> (Assigned<'a>, Previous<'a>) {
     let reads_once = group.era.rules.sticky_assignor.reads_claims_once();
     let (mut current, mut previous) = (JavaMap::default(), JavaMap::default());
@@ -126,7 +127,7 @@ fn claims_by_generation<'a>(
         }
         return (current, previous);
     }
-    let mut by_partition: JavaMap<TopicPartition, BTreeMap<i32, &'a str>> = JavaMap::default();
+    let mut by_partition: JavaMap<TopicPartition, SortedMap<i32, &'a str>> = JavaMap::default();
     for (member, subscription) in group.subscriptions.iter() {
         let data = if reads_once && read.contains(member) {
             claims.of_read_bytes(subscription)
@@ -135,7 +136,7 @@ fn claims_by_generation<'a>(
         };
         for partition in data.partitions {
             if !by_partition.contains(partition) {
-                by_partition.put(partition, BTreeMap::new());
+                by_partition.put(partition, SortedMap::new());
             }
             let claimants = by_partition.get_mut(partition).expect("the partition was inserted above");
             match data.generation {
@@ -169,13 +170,13 @@ fn owned_partitions<'a>(
     group: &Group<'a>,
     claims: Claims,
     max_generation: &mut i32,
-) -> (Claimed<'a>, BTreeSet<&'a str>) {
+) -> (Claimed<'a>, SortedSet<&'a str>) {
     let rule = group.era.rules.sticky_assignor;
     let mut claimed = Claimed { owned: JavaMap::default(), doubly: JavaSet::default() };
-    let mut owners: BTreeMap<TopicPartition, &'a str> = BTreeMap::new();
+    let mut owners: SortedMap<TopicPartition, &'a str> = SortedMap::new();
     let mut newest: Vec<&'a str> = Vec::new();
     let mut topics: BTreeSet<Topic> = BTreeSet::new();
-    let (mut read, mut all_equal) = (BTreeSet::new(), true);
+    let (mut read, mut all_equal) = (SortedSet::new(), true);
     for (member, subscription) in group.subscriptions.iter() {
         if topics.is_empty() {
             // To check whether all group members have the same subscription, compare each with the first subscription

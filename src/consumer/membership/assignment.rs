@@ -7,17 +7,16 @@
 //!    other members can get those partitions.
 
 use super::{Membership, Name, RebalanceEvent};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::consumer::assignor::{PartitionRacks, RebalanceProtocol, Subscription, validate_cooperative};
 use crate::consumer::protocol;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::join_group::JoinedMember;
 use bytes::Bytes;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic metadata that an assignment depends on: each topic's partitions, with the racks of their replicas if the
 /// consumer tracks racks.
-pub(super) type MetadataSnapshot = BTreeMap<Topic, Vec<BTreeSet<Option<Name>>>>;
+pub(super) type MetadataSnapshot = SortedMap<Topic, Vec<SortedSet<Option<Name>>>>;
 
 impl Membership {
     /// Makes the leader track the metadata of all topics that `members` subscribe to (`updateGroupSubscription`).

@@ -14,7 +14,7 @@
 
 use super::reconciliation::Reconciliation;
 use super::{Membership, Name, Phase, RebalanceEvent};
-use crate::collections::SharedSort;
+use crate::collections::{SharedSort, SortedMap};
 use crate::consumer::assignor::NO_GENERATION;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Topic, TopicId};
@@ -24,7 +24,6 @@ use crate::messages::consumer_group_heartbeat::{
     TopicPartitions,
 };
 use crate::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// The state of a member with `group.protocol=consumer` (`MemberState`).
 ///
@@ -91,7 +90,7 @@ pub(super) struct ConsumerProtocol {
     pub target: Option<Numbered>,
     pub current: Option<Numbered>,
     /// The names of the assigned topics. They stay known after a topic is deleted.
-    pub names: BTreeMap<TopicId, Topic>,
+    pub names: SortedMap<TopicId, Topic>,
     pub reconciliation: Option<Reconciliation>,
     /// `None` if the next heartbeat must have all fields.
     sent: Option<Sent>,
@@ -128,7 +127,7 @@ impl Membership {
             pattern: None,
             target: None,
             current: None,
-            names: BTreeMap::new(),
+            names: SortedMap::new(),
             reconciliation: None,
             sent: None,
             is_in_flight: false,

@@ -16,6 +16,7 @@ mod membership;
 mod sessions;
 
 use crate::client::NetworkClient;
+use crate::collections::SortedMap;
 use crate::command::{MemberCommand, NodeCommand};
 use crate::common::share::{AcknowledgeType, ShareCommand, TopicIdPartition};
 use crate::config::ConsumerConfig;
@@ -27,7 +28,7 @@ use application::Application;
 use bytes::Bytes;
 use membership::Membership;
 use sessions::Sessions;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// What the parts of a share consumer use of its process.
@@ -82,7 +83,7 @@ pub struct ShareConsumer {
     /// The records that `poll` has not returned yet.
     buffer: VecDeque<ShareRecord>,
     /// The records that `poll` has returned, and whose acknowledgements have not been passed to a session.
-    returned: BTreeMap<(TopicPartition, i64), ShareRecord>,
+    returned: SortedMap<(TopicPartition, i64), ShareRecord>,
     /// The error of a fetch, which `poll` throws once it has no records to return.
     fetch_error: Option<ErrorCode>,
     application: Option<Application>,
@@ -102,7 +103,7 @@ impl ShareConsumer {
             membership: Membership::new(config, env),
             sessions: Sessions::default(),
             buffer: VecDeque::new(),
-            returned: BTreeMap::new(),
+            returned: SortedMap::new(),
             fetch_error: None,
             application: None,
             close_deadline: Time::NEVER,

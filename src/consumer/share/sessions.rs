@@ -7,7 +7,7 @@
 use super::membership::Membership;
 use super::{Context, Renewal, ShareRecord};
 use crate::client::Readiness;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::common::share::{AcknowledgeType, TopicIdPartition};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, TopicPartition};
@@ -19,16 +19,16 @@ use crate::messages::share_fetch::{FetchLimits, ShareFetchRequest, SharedRecords
 use crate::messages::{Request, Response};
 use crate::note::{ClientNote, Note};
 use crate::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The acknowledgement of each offset, by partition.
-type Acknowledged = BTreeMap<TopicIdPartition, BTreeMap<i64, AcknowledgeType>>;
+type Acknowledged = SortedMap<TopicIdPartition, SortedMap<i64, AcknowledgeType>>;
 
 #[derive(Clone, Default, Debug)]
 struct Session {
     /// The epoch of the next request.
     epoch: i32,
-    partitions: BTreeSet<TopicIdPartition>,
+    partitions: SortedSet<TopicIdPartition>,
     /// The acknowledgements for the next ShareFetch request, and for the next ShareAcknowledge request.
     with_fetch: Acknowledged,
     queued: Acknowledged,
@@ -46,7 +46,7 @@ struct InFlight {
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sessions {
-    by_node: BTreeMap<NodeId, Session>,
+    by_node: SortedMap<NodeId, Session>,
     /// Whether `poll` has found no records, and no response has had any since.
     pub wants_records: bool,
     /// The number of fetches so far. With a strict limit, it selects the one broker that is asked for records.
@@ -57,7 +57,7 @@ pub(super) struct Sessions {
     commit_deadline: Option<Time>,
     commit_error: Option<ErrorCode>,
     /// Whether each renewal that has completed was successful.
-    renewals: BTreeMap<(TopicIdPartition, i64), bool>,
+    renewals: SortedMap<(TopicIdPartition, i64), bool>,
 }
 
 fn named((id, partition): TopicIdPartition, context: &Context<'_, '_>) -> Option<TopicPartition> {
@@ -69,7 +69,7 @@ fn leader_of(partition: TopicIdPartition, context: &Context<'_, '_>) -> Option<N
 }
 
 /// Returns one batch for each range of consecutive offsets with the same acknowledgement.
-fn batches_of(offsets: &BTreeMap<i64, AcknowledgeType>) -> Vec<AcknowledgementBatch> {
+fn batches_of(offsets: &SortedMap<i64, AcknowledgeType>) -> Vec<AcknowledgementBatch> {
     let mut batches = Vec::<AcknowledgementBatch>::new();
     for (&offset, &kind) in offsets {
         match batches.last_mut() {
@@ -86,7 +86,7 @@ fn records_of(
     partition: TopicPartition,
     source: (NodeId, TopicIdPartition),
 ) -> Vec<ShareRecord> {
-    let mut found = BTreeMap::new();
+    let mut found = SortedMap::new();
     for (index, batch) in
         fetched.batches.iter().enumerate().filter(|(_, it)| it.header.attributes & CONTROL == 0)
     {
@@ -150,7 +150,7 @@ impl Sessions {
             .then(|| self.commit_error.map_or(Ok(()), Err))
     }
 
-    pub fn take_renewals(&mut self) -> BTreeMap<(TopicIdPartition, i64), bool> {
+    pub fn take_renewals(&mut self) -> SortedMap<(TopicIdPartition, i64), bool> {
         std::mem::take(&mut self.renewals)
     }
 
@@ -219,7 +219,7 @@ impl Sessions {
 
     /// Sends the requests that are due. Returns when this must be called again.
     pub fn send(&mut self, member: &Membership, is_closing: bool, context: &mut Context<'_, '_>) -> Time {
-        let mut wanted = BTreeMap::<NodeId, BTreeSet<TopicIdPartition>>::new();
+        let mut wanted = SortedMap::<NodeId, SortedSet<TopicIdPartition>>::new();
         for partition in member.assigned.iter().filter(|_| self.wants_records && !is_closing) {
             match leader_of(*partition, context) {
                 Some(node) => _ = wanted.entry(node).or_default().insert(*partition),
@@ -294,7 +294,7 @@ impl Sessions {
     fn send_fetch(
         &mut self,
         node: NodeId,
-        mut partitions: BTreeSet<TopicIdPartition>,
+        mut partitions: SortedSet<TopicIdPartition>,
         is_asked: bool,
         member: &Membership,
         context: &mut Context<'_, '_>,
@@ -455,12 +455,12 @@ impl Session {
             session_epoch: self.epoch,
             is_renewal: acknowledged
                 .values()
-                .flat_map(BTreeMap::values)
+                .flat_map(SortedMap::values)
                 .any(|kind| *kind == AcknowledgeType::Renew),
             acknowledgements: acknowledged
                 .iter()
                 .map(|(id, offsets)| (*id, batches_of(offsets)))
-                .collect_map(),
+                .collect_btree_map(),
         }
     }
 

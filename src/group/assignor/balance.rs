@@ -6,11 +6,10 @@
 //!    at most one. This is repeated while it moves anything.
 
 use super::{Subscriber, subscribers_by_topic};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::group::consumer::Partitions;
 use crate::ids::TopicId;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 
 /// The most passes over all topics.
 const MOST_PASSES: usize = 16;
@@ -37,7 +36,7 @@ impl Topic {
 pub(super) fn assign(members: &[Subscriber<'_>]) -> Vec<Partitions> {
     let new =
         |(id, (count, subscribers))| (id, Topic { id, subscribers, owners: vec![None; count as usize] });
-    let mut topics: BTreeMap<TopicId, Topic> =
+    let mut topics: SortedMap<TopicId, Topic> =
         subscribers_by_topic(members.iter().enumerate()).into_iter().map(new).collect_map();
     let mut loads = vec![0; members.len()];
     for (position, member) in members.iter().enumerate() {
@@ -81,7 +80,7 @@ fn balance(topic: &mut Topic, loads: &mut [i64]) -> bool {
     if loads[ranking.members[ranking.members.len() - 1]] - loads[ranking.members[0]] <= 1 {
         return false;
     }
-    let mut owned = BTreeMap::<Option<usize>, Vec<usize>>::new();
+    let mut owned = SortedMap::<Option<usize>, Vec<usize>>::new();
     topic.owners.iter().enumerate().for_each(|(number, owner)| owned.entry(*owner).or_default().push(number));
     let mut has_moved = false;
     while let Some(giver) = ranking.next_heaviest(loads) {

@@ -10,10 +10,10 @@ mod range;
 mod uniform;
 
 use super::consumer::Partitions;
+use crate::collections::SortedMap;
 use crate::config::ServerAssignor;
 use crate::ids::TopicId;
 use crate::rules::uniform_quota::UniformQuota;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A member, as an assignor sees it.
@@ -23,7 +23,7 @@ pub struct Subscriber<'a> {
     /// The `group.instance.id`.
     pub instance: Option<&'a str>,
     /// The partition count of each subscribed topic that exists.
-    pub topics: BTreeMap<TopicId, i32>,
+    pub topics: SortedMap<TopicId, i32>,
     /// The member's previous target assignment.
     pub target: Arc<Partitions>,
 }
@@ -70,8 +70,8 @@ fn assert_each_partition_has_one_subscriber(members: &[Subscriber<'_>], targets:
 /// Returns the partition count and the positions of the subscribers of each topic.
 fn subscribers_by_topic<'a>(
     members: impl Iterator<Item = (usize, &'a Subscriber<'a>)>,
-) -> BTreeMap<TopicId, (i32, Vec<usize>)> {
-    let mut topics = BTreeMap::new();
+) -> SortedMap<TopicId, (i32, Vec<usize>)> {
+    let mut topics = SortedMap::new();
     for (position, member) in members {
         for (id, count) in &member.topics {
             topics.entry(*id).or_insert_with(|| (*count, Vec::new())).1.push(position);
@@ -121,7 +121,7 @@ mod tests {
         let member = |id, numbers: &[i32]| Subscriber {
             id,
             instance: None,
-            topics: BTreeMap::from([(TopicId(1), 3)]),
+            topics: SortedMap::from([(TopicId(1), 3)]),
             target: Arc::new(numbers.iter().map(|number| (TopicId(1), *number)).collect()),
         };
         let members = [member("a", &[0]), member("b", &[1, 2])];

@@ -5,7 +5,7 @@ use super::heartbeat::Sender;
 use super::operation::{Operation, Refusal};
 use super::records::Record;
 use super::state::{Partitions, TopicSizes};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedSet};
 use crate::common::EpochReason;
 use crate::config::GroupTime;
 use crate::group::Name;
@@ -13,7 +13,6 @@ use crate::group::assignor::{self, Subscriber};
 use crate::group::topics::{self, TopicInfo};
 use crate::hash_order::HashOrder;
 use crate::note::GroupNote;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Operation<'_, '_> {
@@ -133,7 +132,7 @@ impl Operation<'_, '_> {
     /// topic names and no regular expression, or the same regular expression and no names.
     fn is_homogeneous(&self) -> bool {
         let subscriptions = self.group().members.values().map(|member| &member.subscription);
-        let kinds: BTreeSet<_> =
+        let kinds: SortedSet<_> =
             subscriptions.map(|subscription| (&subscription.topics, &subscription.pattern)).collect_set();
         kinds.len() == 1 && kinds.iter().all(|(names, pattern)| names.is_empty() || pattern.is_none())
     }

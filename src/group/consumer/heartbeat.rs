@@ -148,10 +148,10 @@ impl Operation<'_, '_> {
             rack: newest(&request.rack, &former.rack),
             client: request.client.clone(),
             host: if *former.host == *CLIENT_HOST { former.host.clone() } else { CLIENT_HOST.into() },
-            topics: request
-                .topics
-                .as_ref()
-                .map_or_else(|| former.topics.clone(), |all| Arc::new(all.iter().cloned().collect_set())),
+            topics: request.topics.as_ref().map_or_else(
+                || former.topics.clone(),
+                |all| Arc::new(all.iter().cloned().collect_btree_set()),
+            ),
             pattern: newest(&request.pattern, &former.pattern).filter(|pattern| !pattern.is_empty()),
             rebalance_timeout: request.rebalance_timeout.unwrap_or(former.rebalance_timeout),
             assignor: newest(&request.assignor, &former.assignor),

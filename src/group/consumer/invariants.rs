@@ -1,13 +1,14 @@
 //! Compares the indexes of a consumer group with its members.
 
 use super::state::ConsumerGroup;
+use crate::collections::SortedMap;
 use crate::invariant::{Checked, require, require_equal};
 use crate::rules::Rules;
-use std::collections::BTreeMap;
 
 impl ConsumerGroup {
     pub(in crate::group) fn check_indexes(&self, rules: &Rules) -> Checked {
-        let (mut instances, mut patterns, mut owners) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (mut instances, mut patterns, mut owners) =
+            (SortedMap::new(), SortedMap::new(), SortedMap::new());
         for (id, member) in &self.members {
             let (subscription, assignment) = (&member.subscription, &member.assignment);
             instances.extend(subscription.instance.iter().map(|instance| (instance.clone(), id.clone())));

@@ -56,7 +56,7 @@ pub(super) fn read_subscription(bytes: &Bytes, topics: &Topics) -> Result<Classi
     let owned = if version >= 1 { read_partitions(&mut reader, topics)? } else { Partitions::new() };
     let _generation = if version >= 2 { reader.int32()? } else { -1 };
     let rack = if version >= 3 { reader.nullable_string()?.filter(|rack| !rack.is_empty()) } else { None };
-    Ok(ClassicSubscription { topics: Arc::new(names.into_iter().collect_set()), owned, rack })
+    Ok(ClassicSubscription { topics: Arc::new(names.into_iter().collect_btree_set()), owned, rack })
 }
 
 /// Reads an assignment, and returns whether it has user data.

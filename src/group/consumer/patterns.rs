@@ -91,7 +91,7 @@ impl Operation<'_, '_> {
             || last.is_some_and(|(_, version)| version < self.topics().created_at)
             || is_old && self.decide(|rules| rules.pattern_refresh, |rule| rule.is_periodic());
         if is_due {
-            let task = Task::Match(self.group().patterns.keys().cloned().collect_set());
+            let task = Task::Match(self.group().patterns.keys().cloned().collect_btree_set());
             self.coordinator.shards.timers.set(key, self.env.now + MATCHING_TIME, task);
         }
     }
@@ -110,7 +110,7 @@ impl Operation<'_, '_> {
             let topics: BTreeSet<Name> = names
                 .filter(|name| regex.as_ref().is_some_and(|regex| regex.is_match(name)))
                 .map(Name::from)
-                .collect_set();
+                .collect_btree_set();
             let former = self.group().matches.get(pattern);
             let is_same = topics.iter().eq(former.into_iter().flat_map(|former| &former.topics));
             if !is_same || former.is_none() {

@@ -12,12 +12,11 @@
 use super::operation::{Operation, Refusal, Timeout};
 use super::records::Record;
 use super::state::{Assignment, ConsumerGroupState, MemberState, Owned, Partitions};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::group::Name;
 use crate::ids::TopicId;
 use crate::note::GroupNote;
 use crate::time::Micros;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The partitions that a member reports as its own. `None` means that they have not changed.
@@ -123,7 +122,7 @@ impl Operation<'_, '_> {
     }
 
     /// Returns the ids of the topics to which a member subscribes.
-    fn subscribed_ids(&self, id: &Name) -> BTreeSet<TopicId> {
+    fn subscribed_ids(&self, id: &Name) -> SortedSet<TopicId> {
         let group = self.group();
         let names = group.topics_of(&group.members[id].subscription);
         names.into_iter().filter_map(|name| self.topics().get(name)).map(|info| info.id).collect_set()

@@ -83,14 +83,18 @@ impl Record {
                 (*hash != 0).then(|| nested(|field| field.int64(*hash)))
             }
             Record::Topics(Some(sizes)) => {
-                write_list(&mut value, sizes.iter(), |value, (name, (id, partitions))| {
-                    value.uuid(id.0);
-                    value.string(name);
-                    value.int32(*partitions);
-                    // The racks of the partitions, which no release writes.
-                    value.length(0);
-                    end(value, None);
-                });
+                write_list(
+                    &mut value,
+                    Vec::from_iter(sizes.iter()).into_iter(),
+                    |value, (name, (id, partitions))| {
+                        value.uuid(id.0);
+                        value.string(name);
+                        value.int32(*partitions);
+                        // The racks of the partitions, which no release writes.
+                        value.length(0);
+                        end(value, None);
+                    },
+                );
                 None
             }
             Record::Subscription(_, Some(subscription)) => Some(write_subscription(&mut value, subscription)),
@@ -234,7 +238,7 @@ fn read_subscription(reader: &mut Reader) -> Result<Subscription, Malformed> {
         rack: reader.nullable_string()?,
         client: reader.string()?,
         host: reader.string()?,
-        topics: Arc::new(reader.list(Reader::string)?.into_iter().collect_set()),
+        topics: Arc::new(reader.list(Reader::string)?.into_iter().collect_btree_set()),
         pattern: reader.nullable_string()?.filter(|pattern| !pattern.is_empty()),
         rebalance_timeout: reader.int32()?,
         assignor: reader.nullable_string()?,
@@ -271,6 +275,6 @@ fn read_assignment(reader: &mut Reader) -> Result<Assignment, Malformed> {
 }
 
 fn read_matches(reader: &mut Reader) -> Result<Matches, Malformed> {
-    let topics = reader.list(Reader::string)?.into_iter().collect_set();
+    let topics = reader.list(Reader::string)?.into_iter().collect_btree_set();
     Ok(Matches { topics, version: reader.int64()?, timestamp: Timestamp(reader.int64()?) })
 }

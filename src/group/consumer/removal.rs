@@ -38,8 +38,10 @@ impl Operation<'_, '_> {
         if self.can_downgrade(ids) {
             return self.downgrade(&self.group().clone(), ids, true);
         }
-        let patterns: BTreeSet<Name> =
-            ids.iter().filter_map(|id| self.group().members[id].subscription.pattern.clone()).collect_set();
+        let patterns: BTreeSet<Name> = ids
+            .iter()
+            .filter_map(|id| self.group().members[id].subscription.pattern.clone())
+            .collect_btree_set();
         ids.iter().try_for_each(|id| self.add_tombstones(id))?;
         patterns.iter().try_for_each(|pattern| self.drop_unused(Some(pattern)))?;
         self.raise_epoch(Some(EpochReason::Removed))?;

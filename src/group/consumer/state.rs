@@ -1,7 +1,7 @@
 //! The state of a consumer group (`ConsumerGroup`, `ConsumerGroupMember`), and how each record changes it.
 
 use super::records::Record;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::config::ServerAssignor;
 use crate::group::Name;
 use crate::hash_order::HashOrder;
@@ -11,14 +11,14 @@ use crate::rules::Rules;
 use crate::time::Timestamp;
 use bytes::Bytes;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Partitions, each as the id of its topic and its number.
-pub type Partitions = BTreeSet<(TopicId, i32)>;
+pub type Partitions = SortedSet<(TopicId, i32)>;
 
 /// Partitions that a member owns, each with the epoch in which it got the partition.
-pub type Owned = BTreeMap<(TopicId, i32), i32>;
+pub type Owned = SortedMap<(TopicId, i32), i32>;
 
 /// The state of a consumer group, which follows from its epochs and its members.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -163,7 +163,7 @@ pub struct Matches {
 }
 
 /// The id and the partition count of topics, by name.
-pub(super) type TopicSizes = BTreeMap<Name, (TopicId, i32)>;
+pub(super) type TopicSizes = SortedMap<Name, (TopicId, i32)>;
 
 /// A record does not fit the state of its group, and Kafka throws an exception. The text says why.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -179,21 +179,21 @@ pub struct ConsumerGroup {
     /// When the target assignment was computed, if that limits when the next may be.
     pub(super) assigned_at: Option<Timestamp>,
     /// The members, by member id.
-    pub members: BTreeMap<Name, ConsumerMember>,
+    pub members: SortedMap<Name, ConsumerMember>,
     /// The target assignment of each member that has one.
-    pub targets: BTreeMap<Name, Arc<Partitions>>,
+    pub targets: SortedMap<Name, Arc<Partitions>>,
     /// The topics that matched each regular expression.
-    pub matches: BTreeMap<Name, Matches>,
+    pub matches: SortedMap<Name, Matches>,
     /// The hash of the subscribed topics in the group epoch, from Kafka 4.1 on.
     pub(super) topics_hash: i64,
     /// The subscribed topics, if a coordinator of Kafka 4.0 has stored them.
     pub(super) topic_sizes: Option<TopicSizes>,
     /// The member id of each `group.instance.id`.
-    pub(super) instances: BTreeMap<Name, Name>,
+    pub(super) instances: SortedMap<Name, Name>,
     /// The epoch of the member that owns each partition.
-    pub(super) owners: BTreeMap<(TopicId, i32), i32>,
+    pub(super) owners: SortedMap<(TopicId, i32), i32>,
     /// The number of members with each regular expression.
-    pub(super) patterns: BTreeMap<Name, usize>,
+    pub(super) patterns: SortedMap<Name, usize>,
 }
 
 impl ConsumerGroup {
@@ -203,14 +203,14 @@ impl ConsumerGroup {
             epoch,
             assignment_epoch: epoch,
             assigned_at: None,
-            members: BTreeMap::new(),
-            targets: BTreeMap::new(),
-            matches: BTreeMap::new(),
+            members: SortedMap::new(),
+            targets: SortedMap::new(),
+            matches: SortedMap::new(),
             topics_hash: 0,
             topic_sizes: None,
-            instances: BTreeMap::new(),
-            owners: BTreeMap::new(),
-            patterns: BTreeMap::new(),
+            instances: SortedMap::new(),
+            owners: SortedMap::new(),
+            patterns: SortedMap::new(),
         }
     }
 
@@ -237,7 +237,7 @@ impl ConsumerGroup {
     }
 
     /// Returns the topics to which a member subscribes, by name or by regular expression.
-    pub fn topics_of<'a>(&'a self, subscription: &'a Subscription) -> BTreeSet<&'a Name> {
+    pub fn topics_of<'a>(&'a self, subscription: &'a Subscription) -> SortedSet<&'a Name> {
         let matches = subscription.pattern.as_ref().and_then(|pattern| self.matches.get(pattern));
         subscription
             .topics
@@ -253,7 +253,7 @@ impl ConsumerGroup {
     }
 
     /// Returns the topics to which any member subscribes.
-    pub fn subscribed_topics(&self) -> BTreeSet<&Name> {
+    pub fn subscribed_topics(&self) -> SortedSet<&Name> {
         let named = self.members.values().flat_map(|member| member.subscription.topics.iter());
         named.chain(self.matches.values().flat_map(|matches| &matches.topics)).collect_set()
     }
@@ -261,7 +261,7 @@ impl ConsumerGroup {
     /// Returns the assignor that most members prefer, if any prefers one. Kafka counts them in a hash map, whose order
     /// decides a tie.
     pub(super) fn preferred_assignor(&self) -> Option<&str> {
-        let mut votes = BTreeMap::<&str, usize>::new();
+        let mut votes = SortedMap::<&str, usize>::new();
         let named = self.members.values().filter_map(|member| member.subscription.assignor.as_deref());
         named.for_each(|name| *votes.entry(name).or_default() += 1);
         HashOrder::Java.keys(votes.keys().copied()).into_iter().min_by_key(|name| Reverse(votes[name]))
@@ -388,7 +388,7 @@ impl ConsumerGroup {
 pub(in crate::group) fn by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a (TopicId, i32)>,
 ) -> TopicPartitions {
-    let mut numbers = BTreeMap::<TopicId, Vec<i32>>::new();
+    let mut numbers = SortedMap::<TopicId, Vec<i32>>::new();
     partitions.into_iter().for_each(|(id, number)| numbers.entry(*id).or_default().push(*number));
     let ids = HashOrder::Java.keys(numbers.keys().copied());
     ids.into_iter().filter_map(|id| numbers.remove_entry(&id)).collect()

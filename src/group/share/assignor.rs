@@ -5,14 +5,14 @@
 //! keep as many partitions as they can. Kafka breaks ties in the order of its hash tables, and this code in sorted
 //! order.
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::group::consumer::Partitions;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// Returns the next target of each member, from its previous target and the partitions that it can get.
 pub(super) fn assign(members: &[(&Partitions, Partitions)]) -> Vec<Partitions> {
     let is_homogeneous = members.windows(2).all(|pair| pair[0].1 == pair[1].1);
-    let mut pools = BTreeMap::<_, (BTreeSet<usize>, Partitions)>::new();
+    let mut pools = SortedMap::<_, (SortedSet<usize>, Partitions)>::new();
     for (index, (_, assignable)) in members.iter().enumerate() {
         for partition in assignable {
             let (subscribers, partitions) =
@@ -101,7 +101,8 @@ mod tests {
 
     #[test]
     fn a_member_gets_only_the_topics_that_it_subscribes_to() {
-        let (none, both) = (Partitions::new(), &partitions(1, 2) | &partitions(2, 1));
+        let (none, both) =
+            (Partitions::new(), partitions(1, 2).union(&partitions(2, 1)).copied().collect::<Partitions>());
         let targets = assign(&[(&none, partitions(1, 2)), (&none, both)]);
         assert_eq!(targets, [[(TopicId(1), 0)].into(), [(TopicId(1), 1), (TopicId(2), 0)].into()]);
     }

@@ -178,7 +178,7 @@ impl Operation<'_, '_> {
             client: request.client.clone(),
             topics: request.topics.as_ref().map_or_else(
                 || before.subscription.topics.clone(),
-                |names| names.iter().cloned().collect_set(),
+                |names| names.iter().cloned().collect_btree_set(),
             ),
         };
         let has_other_topics = subscription.topics != before.subscription.topics;

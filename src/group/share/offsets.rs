@@ -4,7 +4,7 @@
 
 use super::records::Record;
 use super::state::StatePartitions;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::common::share::SharePartitionKey;
 use crate::coordinator::Requester;
 use crate::error::ErrorCode;
@@ -24,7 +24,7 @@ use crate::messages::share_state::{StateCall, StateCalls, StateResult};
 use crate::messages::{ApiKey, Response};
 use crate::node::Env;
 use crate::note::GroupNote;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const NOT_EMPTY: Refusal = Refusal(ErrorCode::NON_EMPTY_GROUP, "The group is not empty.");
@@ -112,7 +112,7 @@ impl GroupCoordinator {
         request: &AlterShareGroupOffsetsRequest,
         env: &mut Env<'_>,
     ) {
-        let (mut results, mut starts) = (Vec::new(), BTreeMap::new());
+        let (mut results, mut starts) = (Vec::new(), SortedMap::new());
         for ((topic, partition), start) in request.starts.clone() {
             let info = self.topics().get(&topic);
             let known = info.filter(|info| (0..info.partitions).contains(&partition));
@@ -169,7 +169,7 @@ impl GroupCoordinator {
     pub(crate) fn on_state_results(
         &mut self,
         work: StateWork,
-        results: BTreeMap<SharePartitionKey, StateResult>,
+        results: SortedMap<SharePartitionKey, StateResult>,
         env: &mut Env<'_>,
     ) {
         let StateWork { group, purpose, .. } = work;
@@ -254,7 +254,7 @@ impl GroupCoordinator {
 }
 
 impl StatePartitions {
-    fn forget(&mut self, ids: &BTreeSet<TopicId>) {
+    fn forget(&mut self, ids: &SortedSet<TopicId>) {
         self.initializing.retain(|(id, _)| !ids.contains(id));
         self.initialized.retain(|(id, _)| !ids.contains(id));
         self.deleting.retain(|id| !ids.contains(id));
@@ -311,7 +311,7 @@ impl Operation<'_, '_> {
 
     fn initialize(
         &mut self,
-        starts: BTreeMap<(TopicId, i32), Option<i64>>,
+        starts: SortedMap<(TopicId, i32), Option<i64>>,
         is_reset: bool,
     ) -> Result<StateCalls, Refusal> {
         self.change_partitions(|all| {
@@ -345,7 +345,7 @@ impl Operation<'_, '_> {
     }
 
     /// Starts to delete the state of topics.
-    fn delete_state(&mut self, ids: &BTreeSet<TopicId>) -> Result<StateCalls, Refusal> {
+    fn delete_state(&mut self, ids: &SortedSet<TopicId>) -> Result<StateCalls, Refusal> {
         self.change_partitions(|all| {
             all.forget(ids);
             all.deleting.extend(ids);

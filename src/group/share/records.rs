@@ -128,7 +128,7 @@ fn read_subscription(value: &mut Reader) -> Result<Arc<ShareSubscription>, Malfo
     Ok(Arc::new(ShareSubscription {
         rack,
         client,
-        topics: value.list(Reader::string)?.into_iter().collect_set(),
+        topics: value.list(Reader::string)?.into_iter().collect_btree_set(),
     }))
 }
 
@@ -144,7 +144,7 @@ fn write_state_partitions(value: &mut Writer, all: &StatePartitions) {
             end(value, None);
         });
     }
-    write_list(value, all.deleting.iter(), |value, id| {
+    write_list(value, Vec::from_iter(&all.deleting).into_iter(), |value, id| {
         topic(value, *id);
         end(value, None);
     });

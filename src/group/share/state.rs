@@ -1,13 +1,13 @@
 //! A share group and its members. A group changes only by replaying its records.
 
 use super::records::Record;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::group::Name;
 use crate::group::consumer::Partitions;
 use crate::ids::TopicId;
 use crate::rules::Rules;
 use crate::time::Timestamp;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -32,9 +32,9 @@ pub(in crate::group) struct StatePartitions {
     pub initializing: Partitions,
     pub initialized: Partitions,
     /// The topics whose state is being deleted.
-    pub deleting: BTreeSet<TopicId>,
+    pub deleting: SortedSet<TopicId>,
     /// The names of all these topics.
-    pub names: BTreeMap<TopicId, Name>,
+    pub names: SortedMap<TopicId, Name>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -44,8 +44,8 @@ pub struct ShareGroup {
     pub(super) hash: i64,
     pub(super) assignment_epoch: i32,
     pub(super) assigned_at: Option<Timestamp>,
-    pub members: BTreeMap<Name, ShareMember>,
-    pub(super) targets: BTreeMap<Name, Arc<Partitions>>,
+    pub members: SortedMap<Name, ShareMember>,
+    pub(super) targets: SortedMap<Name, Arc<Partitions>>,
     pub(super) partitions: Arc<StatePartitions>,
 }
 
@@ -69,7 +69,7 @@ impl ShareGroup {
     }
 
     /// Returns the names of the topics that any member subscribes to.
-    pub fn subscribed_topics(&self) -> BTreeSet<&Name> {
+    pub fn subscribed_topics(&self) -> SortedSet<&Name> {
         self.members.values().flat_map(|member| &member.subscription.topics).collect_set()
     }
 

@@ -5,17 +5,17 @@
 
 use super::Cleanable;
 use super::transactions::CleanedTransactions;
+use crate::collections::SortedMap;
 use crate::disk::Disk;
 use crate::ids::Offset;
 use crate::log::partition_log::{LogError, PartitionLog};
 use crate::log::records::CONTROL;
 use bytes::Bytes;
-use std::collections::BTreeMap;
 
 /// The log cleaner's offset map: the latest offset of each record key in the dirty part of the log, up to `end`.
 #[derive(Clone, Debug)]
 pub(super) struct OffsetMap {
-    offsets: BTreeMap<Bytes, Offset>,
+    offsets: SortedMap<Bytes, Offset>,
     /// The offset after the last record that the cleaner's offset map covers. This round of compaction ends there.
     pub end: Offset,
 }
@@ -30,7 +30,7 @@ impl OffsetMap {
         disk: &mut dyn Disk,
     ) -> Result<OffsetMap, LogError> {
         let Cleanable { first_dirty, first_uncleanable, .. } = *cleanable;
-        let mut map = OffsetMap { offsets: BTreeMap::new(), end: first_dirty };
+        let mut map = OffsetMap { offsets: SortedMap::new(), end: first_dirty };
         let mut transactions = CleanedTransactions::default();
         let first_base = log.segment_of(first_dirty).0.base;
         transactions.add_aborted(log.aborts.overlapping(first_base.max(log.start), first_uncleanable));

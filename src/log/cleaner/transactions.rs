@@ -4,12 +4,12 @@
 //! log has found no batch of that transaction, not even an empty one. A marker is therefore removed at least one pass
 //! later than its records.
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::ids::Offset;
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::partition_log::LogError;
 use crate::log::records::{ControlRecord, TRANSACTIONAL};
 use crate::log::transaction_index::IndexedAbort;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Tracks which transactions are in progress at the offset that the log cleaner is reading, and which of them were
 /// aborted.
@@ -17,13 +17,13 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct CleanedTransactions {
     /// The aborted transactions that start after the offset that the log cleaner is reading, keyed by their first
     /// offset.
-    upcoming: BTreeMap<Offset, IndexedAbort>,
+    upcoming: SortedMap<Offset, IndexedAbort>,
     /// The aborted transactions that the log cleaner is in the middle of reading, by producer id. The `bool` is true
     /// once the cleaner has read a batch of the transaction.
-    aborted: BTreeMap<i64, (IndexedAbort, bool)>,
+    aborted: SortedMap<i64, (IndexedAbort, bool)>,
     /// The producer ids of the non-aborted transactions that the log cleaner is in the middle of reading. An id is
     /// added when the cleaner reads a batch of the transaction, and removed at the commit marker.
-    committed: BTreeSet<i64>,
+    committed: SortedSet<i64>,
     /// The aborted transactions to write to the transaction index of the cleaned segment.
     retained: Vec<IndexedAbort>,
 }

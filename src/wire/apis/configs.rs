@@ -6,7 +6,7 @@
 use super::{Translation, error_fields, limited};
 use crate::admin::config_alteration::check_operation;
 use crate::admin::validate_topic_name;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::command::OperatorError;
 use crate::config::ConfigKind;
 use crate::era::Release;
@@ -26,7 +26,7 @@ use crate::messages::{Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The resource type of topics (`ConfigResource.Type`).
@@ -61,7 +61,7 @@ type ResourceKey = (i8, Arc<str>);
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut described =
         DescribeConfigsRequest { resources: Vec::new(), include_synonyms: request.bool("IncludeSynonyms") };
-    let (mut checked, mut seen, mut requests) = (Vec::new(), BTreeSet::new(), Vec::<Request>::new());
+    let (mut checked, mut seen, mut requests) = (Vec::new(), SortedSet::new(), Vec::<Request>::new());
     for fields in limited(request, "Resources")? {
         let key = key(fields);
         let resource = resource(&key, context);
@@ -136,8 +136,12 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
             ConfigOperation::Set(value) => (name, value),
             other => unreachable!("AlterConfigs has no operation {other:?}"),
         };
-        AlterConfigsRequest::new(resource, operations.into_iter().map(setting).collect_map(), validate_only)
-            .into()
+        AlterConfigsRequest::new(
+            resource,
+            operations.into_iter().map(setting).collect_btree_map(),
+            validate_only,
+        )
+        .into()
     })
 }
 
@@ -164,7 +168,7 @@ fn alter_each(
     build: fn(ConfigResource, Operations, bool) -> Request,
 ) -> Result<Translation, Refusal> {
     let resources = limited(request, "Resources")?;
-    let mut counts: BTreeMap<ResourceKey, usize> = BTreeMap::new();
+    let mut counts: SortedMap<ResourceKey, usize> = SortedMap::new();
     for fields in resources {
         *counts.entry(key(fields)).or_default() += 1;
     }

@@ -1,5 +1,6 @@
 //! Tests of the APIs of groups and transactions, from a request frame to the response frame.
 
+use crate::collections::SortedSet;
 use crate::era::{Era, RELEASES, Release};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
@@ -204,7 +205,7 @@ fn errors(response: &Struct) -> Vec<i64> {
 #[test]
 fn every_offered_version_reaches_the_broker_and_returns_its_error() {
     let keys = [8, 9, 10, 11, 12, 13, 14, 15, 16, 22, 24, 25, 26, 28, 42, 47, 65, 66, 69];
-    let mut tested = std::collections::BTreeSet::new();
+    let mut tested = SortedSet::new();
     for release in RELEASES.iter().rev() {
         for (api, versions) in
             super::offered(*release, false).filter(|(api, _)| keys.contains(&api.key.key()))

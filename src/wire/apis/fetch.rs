@@ -10,7 +10,7 @@
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
@@ -27,7 +27,7 @@ use crate::wire::context::Context;
 use crate::wire::translator::MOST_REQUESTS;
 use crate::wire::value::{Struct, Value};
 use bytes::Bytes;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The first version that identifies topics by id (KIP-516).
 const HAS_TOPIC_IDS: i16 = 13;
@@ -53,7 +53,7 @@ const RESPONSE: Layout = Layout { topics: "Responses", number: "PartitionIndex",
 struct Fetch {
     isolation: IsolationLevel,
     /// The topic id of each partition that was sent to the broker, from version 13 on.
-    ids: BTreeMap<TopicPartition, TopicId>,
+    ids: SortedMap<TopicPartition, TopicId>,
     /// The partitions that were not sent to the broker, with their fields in the response.
     refused: Vec<(TopicKey, i32, Struct)>,
 }
@@ -135,7 +135,7 @@ fn unknown_id_of(topic: Topic) -> Option<TopicId> {
 /// old one in the broker's session.
 fn forgotten(
     request: &Struct,
-    listed: &BTreeMap<TopicPartition, TopicId>,
+    listed: &SortedMap<TopicPartition, TopicId>,
     context: &mut Context<'_>,
 ) -> Result<Vec<TopicPartition>, Refusal> {
     let mut all = Vec::new();
@@ -161,7 +161,7 @@ fn forgotten(
 impl Fetch {
     fn respond(self, mut response: FetchResponse, context: &mut Context<'_>) -> Struct {
         let mut leaders = Leaders::default();
-        let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect_set();
+        let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect_btree_set();
         let mut partitions = Vec::with_capacity(response.partitions.len());
         for fetched in std::mem::take(&mut response.partitions) {
             let error = response.error_of(&fetched);

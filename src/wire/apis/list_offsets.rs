@@ -2,7 +2,7 @@
 
 use super::Translation;
 use super::partitions::{Requested, TOPICS, isolation_level, keep_last, leader_epoch};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::BrokerId;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
@@ -12,16 +12,15 @@ use crate::time::Timestamp;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::BTreeSet;
 
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let mut listed = TOPICS.read(request, context)?;
     if context.version == 0 {
         return Ok(segment_offsets(listed));
     }
-    let (isolation, mut seen) = (isolation_level(request), BTreeSet::new());
+    let (isolation, mut seen) = (isolation_level(request), SortedSet::new());
     let keys = listed.iter().map(|(one, _)| (one.topic.clone(), one.number));
-    let repeated: BTreeSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect_set();
+    let repeated: SortedSet<_> = keys.filter(|key| !seen.insert(key.clone())).collect_set();
     if context.era.rules.repeated_offset_query.is_merged() {
         keep_last(&mut listed);
     }

@@ -1,7 +1,7 @@
 //! Metadata, DescribeCluster and DescribeTopicPartitions.
 
 use super::{Translation, topic_id};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedSet};
 use crate::coordinator::is_internal;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, TopicId, TopicPartition};
@@ -41,9 +41,9 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
             fields! { Topics: listed.iter().map(refused).collect::<Vec<_>>() },
         ));
     }
-    let ids: BTreeSet<TopicId> = listed.iter().filter_map(topic_id).collect_set();
+    let ids: SortedSet<TopicId> = listed.iter().filter_map(topic_id).collect_set();
     let names: BTreeSet<Arc<str>> =
-        listed.iter().filter(|_| ids.is_empty()).map(|it| it.str("Name")).collect_set();
+        listed.iter().filter(|_| ids.is_empty()).map(|it| it.str("Name")).collect_btree_set();
     let (mut topics, mut refused) = (Vec::new(), Vec::new());
     for name in names {
         match context.topic(&name) {
@@ -175,7 +175,7 @@ pub(super) fn describe_topic_partitions(
 ) -> Result<Translation, Refusal> {
     let names: Vec<Arc<str>> = request.structs("Topics").iter().map(|topic| topic.str("Name")).collect();
     let describe = DescribeTopicPartitionsRequest {
-        topics: names.iter().map(ToString::to_string).collect_set(),
+        topics: names.iter().map(ToString::to_string).collect_btree_set(),
         partition_limit: request.i32("ResponsePartitionLimit"),
         cursor: request.child("Cursor").map(|at| (at.str("TopicName").to_string(), at.i32("PartitionIndex"))),
     };

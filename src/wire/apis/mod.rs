@@ -30,6 +30,7 @@ mod topics;
 mod transactions;
 mod users;
 
+use crate::collections::{SortedMap, SortedSet};
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicId;
@@ -38,7 +39,6 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
 use crate::wire::{MOST_REQUESTS, Refusal};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -222,7 +222,7 @@ fn limited<'a>(request: &'a Struct, name: &str) -> Result<&'a [Struct], Refusal>
 /// Returns the first occurrence of each name. A request that repeats a name gets one result for it, so that a short
 /// request cannot cause a huge response.
 fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     names.retain(|name| seen.insert(name.clone()));
     names
 }
@@ -230,7 +230,7 @@ fn distinct(mut names: Vec<Arc<str>>) -> Vec<Arc<str>> {
 /// Drops the entries of a request whose name has already occurred four times. Kafka returns a result for every
 /// occurrence, but without a limit a short request could cause a huge response.
 fn limit_repeats<T>(entries: impl IntoIterator<Item = T>, name: impl Fn(&T) -> Arc<str>) -> Vec<T> {
-    let mut counts = BTreeMap::new();
+    let mut counts = SortedMap::new();
     let is_kept = |entry: &T| *counts.entry(name(entry)).and_modify(|count| *count += 1).or_insert(1) <= 4;
     entries.into_iter().filter(is_kept).collect()
 }

@@ -8,6 +8,7 @@
 use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
+use crate::collections::SortedMap;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::Response;
@@ -20,7 +21,6 @@ use crate::time::Micros;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::BTreeMap;
 
 const COMMIT: Layout = Layout { has_ids: Some(10), ..TOPICS };
 const TXN_COMMIT: Layout = Layout { has_ids: Some(6), ..TOPICS };
@@ -90,7 +90,7 @@ fn respond(
         requested.iter_mut().for_each(|one| one.partition = Err(denial));
     }
     // The broker responds to the entries of a repeated partition in request order.
-    let mut by_partition = BTreeMap::<TopicPartition, Vec<Option<ErrorCode>>>::new();
+    let mut by_partition = SortedMap::<TopicPartition, Vec<Option<ErrorCode>>>::new();
     for (partition, error) in partitions.into_iter().rev() {
         by_partition.entry(partition).or_default().push(error.map(|error| codes.code(partition, error)));
     }

@@ -7,7 +7,7 @@
 
 use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
 use super::{Translation, limit_repeats};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicId};
 use crate::messages::error_codes::ErrorField;
@@ -128,7 +128,7 @@ fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut 
 }
 
 fn requested_offsets(requested: Vec<Requested>, response: OffsetFetchResponse) -> Struct {
-    let fetched: BTreeMap<_, _> = response.partitions.into_iter().collect_map();
+    let fetched: SortedMap<_, _> = response.partitions.into_iter().collect_map();
     RESPONSE.write(requested.into_iter().map(|one| {
         let result = match (response.error, one.partition) {
             (Some(error), _) => Err(error.into()),

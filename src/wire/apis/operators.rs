@@ -3,7 +3,7 @@
 
 use super::partitions::{Layout, Requested, TOPICS, TopicKey};
 use super::{Translation, default_message, error_fields, limited, without_default_message};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
@@ -127,7 +127,7 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
             return named
                 .write_errors(&RESPONSE, response.map(|response| response.partitions), |error| error);
         };
-        let results: BTreeMap<_, _> = response
+        let results: SortedMap<_, _> = response
             .partitions
             .iter()
             .map(|(it, result)| ((it.topic.name(), it.partition), result))
@@ -253,7 +253,7 @@ fn producers(result: Result<ActiveProducers, ApiError>) -> Struct {
 pub(super) fn describe_log_dirs(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     const REQUEST: Layout = Layout { name: "Topic", ..TOPICS };
     let named = Named::numbers(REQUEST.read_numbers(request, context)?);
-    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect_set());
+    let partitions = (!request.is_null(REQUEST.topics)).then(|| named.sent.into_keys().collect_btree_set());
     let described = DescribeLogDirsRequest { partitions };
     Ok(Translation::one(described, |response: DescribeLogDirsResponse, _| {
         fields! { ErrorCode: response.error, Results: response.directories.into_iter().map(log_dir).collect::<Vec<_>>() }

@@ -1,6 +1,6 @@
 //! The partition lists that the APIs for records, committed offsets and transactions have in common.
 
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::log::log_manager::METADATA_TOPIC;
@@ -9,7 +9,7 @@ use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::translator::MOST_REQUESTS;
 use crate::wire::value::{Struct, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// How a request or response identifies a topic.
@@ -171,7 +171,7 @@ impl Layout {
         results: Vec<(TopicPartition, Option<impl Into<ErrorCode>>)>,
         context: &Context<'_>,
     ) -> Struct {
-        let errors: BTreeMap<TopicPartition, ErrorCode> = results
+        let errors: SortedMap<TopicPartition, ErrorCode> = results
             .into_iter()
             .filter_map(|(partition, error)| Some((partition, error?.into())))
             .collect_map();
@@ -208,7 +208,7 @@ impl Layout {
 
 /// Keeps only the last entry of a partition that is listed several times.
 pub(super) fn keep_last<T>(all: &mut Vec<(Requested, T)>) {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     all.reverse();
     all.retain(|(one, _)| seen.insert(one.partition.map_err(|_| (one.topic.clone(), one.number))));
     all.reverse();

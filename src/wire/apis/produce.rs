@@ -7,7 +7,7 @@
 
 use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, keep_last};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::era::Release;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::TopicPartition;
@@ -20,7 +20,6 @@ use crate::time::Micros;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::{BTreeMap, BTreeSet};
 
 const REQUEST: Layout = Layout {
     topics: "TopicData",
@@ -62,7 +61,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         -1 => Some(Acks::All),
         _ => None,
     };
-    let producers: BTreeSet<_> =
+    let producers: SortedSet<_> =
         parsed.iter().flatten().filter_map(ClientRecords::transactional_producer).collect_set();
     let request_error = match producers.len() {
         // This error covers every partition, also those that are not passed on to the broker or only as a placeholder.
@@ -74,7 +73,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         }
         _ => None,
     };
-    let (mut partitions, mut topic_ids, mut decompressed) = (Vec::new(), BTreeMap::new(), 0);
+    let (mut partitions, mut topic_ids, mut decompressed) = (Vec::new(), SortedMap::new(), 0);
     for (one, records) in requested.iter_mut().zip(parsed) {
         one.partition = request_error.map_or(one.partition, Err);
         let Ok(partition) = one.partition else { continue };
@@ -128,7 +127,7 @@ fn respond(
 ) -> Struct {
     let mut leaders = Leaders::default();
     let outcomes = response.partitions.iter().zip(sent);
-    let unmet: BTreeMap<_, _> = response.unmet.iter().copied().collect_map();
+    let unmet: SortedMap<_, _> = response.unmet.iter().copied().collect_map();
     let mut errors_left = MOST_RECORD_ERRORS;
     let topics = RESPONSE.write_in_order(requested, outcomes, |_, outcome| match outcome {
         Err(error) => {

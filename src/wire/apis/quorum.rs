@@ -4,6 +4,7 @@
 //! Controllers have no port for real clients. A voter is therefore added by its node id, whatever its listeners are.
 
 use super::{Translation, error_fields, limited};
+use crate::collections::SortedMap;
 use crate::common::Voter;
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset};
@@ -23,7 +24,6 @@ use crate::messages::{Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::{Struct, Value};
-use std::collections::BTreeMap;
 
 pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
     let named = limited(request, "Topics")?.iter().map(|topic| {
@@ -70,7 +70,7 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
 }
 
 pub(super) fn update_features(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut updates = BTreeMap::new();
+    let mut updates = SortedMap::new();
     for update in limited(request, "FeatureUpdates")? {
         let upgrade_type = match (context.version, update.i8("UpgradeType")) {
             (0, _) if update.bool("AllowDowngrade") => UpgradeType::SafeDowngrade,

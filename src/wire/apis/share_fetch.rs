@@ -2,7 +2,7 @@
 
 use super::partitions::Leaders;
 use super::{Translation, default_message};
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::error::ErrorCode;
 use crate::ids::TopicId;
 use crate::messages::share_acknowledge::{
@@ -14,7 +14,6 @@ use crate::time::Micros;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
-use std::collections::BTreeMap;
 
 /// The value of `ShareAcquireMode` for `record_limit`.
 const RECORD_LIMIT: i8 = 1;
@@ -41,17 +40,17 @@ fn session(request: &Struct) -> ShareAcknowledgeRequest {
         member: request.nullable_str("MemberId").unwrap_or_default(),
         session_epoch: request.i32("ShareSessionEpoch"),
         is_renewal: request.bool("IsRenewAck"),
-        acknowledgements: acknowledgements.collect_map(),
+        acknowledgements: acknowledgements.collect_btree_map(),
     }
 }
 
 /// Builds a response from the fields of its partitions, to which it adds their leaders.
 fn respond(
     response: &ShareAcknowledgeResponse,
-    partitions: BTreeMap<TopicIdPartition, Struct>,
+    partitions: SortedMap<TopicIdPartition, Struct>,
     context: &Context<'_>,
 ) -> Struct {
-    let (mut topics, mut leaders) = (BTreeMap::<TopicId, Vec<Struct>>::new(), Leaders::default());
+    let (mut topics, mut leaders) = (SortedMap::<TopicId, Vec<Struct>>::new(), Leaders::default());
     for (partition, own) in partitions {
         let leader = response.leaders.get(&partition).map(|it| leaders.add(*it));
         topics.entry(partition.0).or_default().push(

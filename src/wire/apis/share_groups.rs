@@ -130,7 +130,8 @@ pub(super) fn alter_offsets(request: &Struct, context: &mut Context<'_>) -> Resu
             .iter()
             .map(|it| ((topic.str("TopicName"), it.i32("PartitionIndex")), it.i64("StartOffset")))
     });
-    let alter = AlterShareGroupOffsetsRequest { group: request.str("GroupId"), starts: starts.collect_map() };
+    let alter =
+        AlterShareGroupOffsetsRequest { group: request.str("GroupId"), starts: starts.collect_btree_map() };
     Ok(Translation::one(alter, |response: AlterShareGroupOffsetsResponse, _| {
         let error = error_fields(response.partitions.as_ref().err().copied());
         let partitions = response.partitions.into_iter().flatten();
@@ -142,7 +143,7 @@ pub(super) fn alter_offsets(request: &Struct, context: &mut Context<'_>) -> Resu
 }
 
 pub(super) fn delete_offsets(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let topics = request.structs("Topics").iter().map(|topic| topic.str("TopicName")).collect_set();
+    let topics = request.structs("Topics").iter().map(|topic| topic.str("TopicName")).collect_btree_set();
     let delete = DeleteShareGroupOffsetsRequest { group: request.str("GroupId"), topics };
     Ok(Translation::one(delete, |response: DeleteShareGroupOffsetsResponse, _| {
         let error = error_fields(response.topics.as_ref().err().copied());

@@ -7,7 +7,7 @@ use super::configs::config_fields;
 use super::{Translation, default_message, error_fields, topic_id, without_default_message};
 use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -25,7 +25,7 @@ use crate::time::Micros;
 use crate::wire::context::{Context, MOST_TOPIC_NAMES};
 use crate::wire::value::Struct;
 use crate::wire::{MOST_REQUESTS, Refusal};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most topics in one CreateTopics request. The response lists all settings of each topic.
@@ -39,7 +39,7 @@ const HAS_DELETION_DISABLED: i16 = 3;
 
 /// The topic entries of a request. `K` identifies a topic in the client's response. The value is the topic's key `S` in
 /// the request to the broker, or the error that prevents sending the topic.
-type Entries<K, S> = BTreeMap<K, Result<S, ApiError>>;
+type Entries<K, S> = SortedMap<K, Result<S, ApiError>>;
 
 /// Translates each topic entry of a request with `translate`. A topic that occurs more than once gets
 /// INVALID_REQUEST, with the message that `duplicate` returns.
@@ -48,7 +48,7 @@ fn entries<K: Ord, T, S>(
     duplicate: impl Fn(&K) -> &'static str,
     mut translate: impl FnMut(&K, T) -> Result<S, ApiError>,
 ) -> Entries<K, S> {
-    let mut unique = BTreeMap::new();
+    let mut unique = SortedMap::new();
     for (key, entry) in all {
         unique.entry(key).and_modify(|only| *only = None).or_insert(Some(entry));
     }
@@ -161,7 +161,7 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
 
 /// Returns the names that get a further result. With ZooKeeper, each entry of a CreateTopics request has a result.
 fn repeated_names(request: &Struct, context: &Context<'_>) -> Vec<Arc<str>> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let names = by_name(request).map(|(name, _)| name).take(MOST_NEW_TOPICS);
     names.filter(|name| context.has_zookeeper() && !seen.insert(name.clone())).collect()
 }
@@ -275,7 +275,7 @@ fn delete_with_kraft(
             let result = response.as_ref().ok().and_then(|response| response.topics.get(key));
             result.is_some_and(|it| it.as_ref().is_err_and(|error| error.code == ErrorCode::INVALID_REQUEST))
         };
-        let twice: BTreeMap<NameAndId, TopicKey> = entries
+        let twice: SortedMap<NameAndId, TopicKey> = entries
             .iter()
             .filter_map(|(entry, sent)| Some((entry.clone(), sent.clone().ok().filter(is_twice)?)))
             .collect_map();

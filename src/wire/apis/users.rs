@@ -67,10 +67,11 @@ pub(super) fn alter_credentials(request: &Struct, context: &mut Context<'_>) -> 
             secret.map_err(|_| Refusal::new("the server has not taken the keys of a SCRAM credential"))?;
         changes.push(change(one, Some((one.i32("Iterations"), secret))));
     }
-    let users: BTreeSet<Arc<str>> = changes.iter().map(|change| change.user.clone()).collect_set();
+    let users: BTreeSet<Arc<str>> = changes.iter().map(|change| change.user.clone()).collect_btree_set();
     let respond = move |errors: Result<BTreeMap<Arc<str>, Option<ApiError>>, ApiError>| {
-        let errors = errors
-            .unwrap_or_else(|error| users.into_iter().map(|user| (user, Some(error.clone()))).collect_map());
+        let errors = errors.unwrap_or_else(|error| {
+            users.into_iter().map(|user| (user, Some(error.clone()))).collect_btree_map()
+        });
         let results = errors.into_iter().map(|(user, error)| fields! { User: user }.and(error_fields(error)));
         fields! { Results: Vec::from_iter(results) }
     };

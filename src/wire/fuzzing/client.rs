@@ -2,10 +2,10 @@
 
 use super::Random;
 use super::batches::RECORDS;
+use crate::collections::SortedMap;
 use crate::error::KafkaError;
 use crate::messages::ApiKey;
 use crate::wire::value::{Struct, Value};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The topics that the fuzzer's clients use. The cluster under test should start with the first topic, with two
@@ -28,7 +28,7 @@ pub(super) struct Client {
     pub transactional_id: Option<&'static str>,
     pub producer: (i64, i16),
     /// The next sequence number of each partition.
-    pub sequences: BTreeMap<(&'static str, i32), i32>,
+    pub sequences: SortedMap<(&'static str, i32), i32>,
     /// The id and the next epoch of the fetch session.
     pub session: (i32, i32),
     /// The API that a real client would call next, given the last response.
@@ -49,7 +49,7 @@ impl Client {
             members: Vec::new(),
             transactional_id: random.pick(&[None, None, Some("t1"), Some("t2"), Some("t3")]),
             producer: (-1, -1),
-            sequences: BTreeMap::new(),
+            sequences: SortedMap::new(),
             session: (0, 0),
             next: None,
         }

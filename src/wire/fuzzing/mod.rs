@@ -13,6 +13,7 @@ pub use client::TOPICS;
 pub use random::Random;
 pub use request::USERS;
 
+use crate::collections::SortedMap;
 use crate::config::ConfigKind;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -26,7 +27,6 @@ use crate::wire::{apis, schema};
 use bytes::{Buf, BufMut, Bytes};
 use client::Client;
 use request::Request;
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The number of clients whose state the generator keeps.
@@ -39,9 +39,9 @@ pub struct Generator {
     brokers: Vec<BrokerId>,
     offered: Vec<(ApiKey, RangeInclusive<i16>)>,
     clients: Vec<Client>,
-    topic_ids: BTreeMap<&'static str, u128>,
+    topic_ids: SortedMap<&'static str, u128>,
     /// The index of the broker that is believed to be the leader or coordinator of each resource.
-    routes: BTreeMap<String, usize>,
+    routes: SortedMap<String, usize>,
 }
 
 /// A generated request frame.
@@ -84,7 +84,7 @@ impl Generator {
             .flat_map(|has_zookeeper| apis::offered(era.release, has_zookeeper))
             .map(|(api, versions)| (api.key, versions));
         let offered =
-            BTreeMap::from_iter(offered.filter(|(_, versions)| !versions.is_empty())).into_iter().collect();
+            SortedMap::from_iter(offered.filter(|(_, versions)| !versions.is_empty())).into_iter().collect();
         let clients = (0..CLIENTS).map(|_| Client::new(&mut random)).collect();
         Generator {
             random,
@@ -92,8 +92,8 @@ impl Generator {
             brokers,
             offered,
             clients,
-            topic_ids: BTreeMap::new(),
-            routes: BTreeMap::new(),
+            topic_ids: SortedMap::new(),
+            routes: SortedMap::new(),
         }
     }
 

@@ -3,7 +3,7 @@
 //!
 //! The correctness checkers, reports, statistics and scenario conditions use this module.
 
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
 use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::metadata::image::{Change, MetadataImage};
@@ -154,8 +154,8 @@ pub struct Agreed {
     changed_to: Offset,
     changed_at: Time,
     epoch: ControllerEpoch,
-    partitions: BTreeMap<TopicPartition, Partition>,
-    settings: BTreeMap<Topic, Settings>,
+    partitions: SortedMap<TopicPartition, Partition>,
+    settings: SortedMap<Topic, Settings>,
     unfenced: BTreeSet<BrokerId>,
     topic_ids: BTreeMap<Topic, TopicId>,
     states_version: u64,
@@ -242,7 +242,7 @@ impl Agreed {
     /// Updates the simulator's copy of the KRaft metadata from a controller's metadata image. Copies only the
     /// partitions and topics that are named in `changes`, or everything if `changes` is `None`.
     fn update(&mut self, image: &MetadataImage, changes: Option<&[Change]>) {
-        let (mut partitions, mut topics) = (BTreeSet::new(), BTreeSet::new());
+        let (mut partitions, mut topics) = (SortedSet::new(), SortedSet::new());
         for change in changes.unwrap_or_default() {
             match change {
                 Change::Partition(partition) => partitions.extend([*partition]),
@@ -263,7 +263,7 @@ impl Agreed {
         }
         let unfenced = image.brokers.iter().filter(|(_, broker)| !broker.fenced).map(|(id, _)| id);
         if unfenced.clone().ne(&self.unfenced) {
-            self.unfenced = unfenced.copied().collect_set();
+            self.unfenced = unfenced.copied().collect_btree_set();
             self.unfenced_version += 1;
         }
     }
@@ -275,8 +275,10 @@ impl Agreed {
             return;
         };
         let own = image.topic_settings(topic).into_iter().flatten();
-        self.settings
-            .insert(topic, own.map(|(name, value)| (name.to_string(), value.to_string())).collect_map());
+        self.settings.insert(
+            topic,
+            own.map(|(name, value)| (name.to_string(), value.to_string())).collect_btree_map(),
+        );
         self.topic_ids.insert(topic, *id);
     }
 

@@ -124,10 +124,10 @@ impl<'a> GroupView<'a> {
     /// Returns the existing topics to which any member subscribes.
     pub fn subscribed(self) -> BTreeSet<Topic> {
         let Some(group) = self.consumer else {
-            return self.stored.subscribed.iter().flatten().copied().collect_set();
+            return self.stored.subscribed.iter().flatten().copied().collect_btree_set();
         };
         let known =
             group.subscribed_topics().into_iter().filter_map(|name| self.coordinator.topics().get(name));
-        known.map(|info| info.topic).collect_set()
+        known.map(|info| info.topic).collect_btree_set()
     }
 }

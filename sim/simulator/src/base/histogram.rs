@@ -1,7 +1,7 @@
 //! Computes percentiles of durations in bounded memory, and without random sampling.
 
+use kafka::collections::SortedMap;
 use kafka::time::Micros;
-use std::collections::BTreeMap;
 
 /// The weight of a new value in a histogram. Weights are large, so that halving them as they age loses little
 /// precision.
@@ -11,7 +11,7 @@ const WEIGHT: u64 = 1 << 16;
 /// histogram has at most 900 entries for each power of ten.
 #[derive(Clone, Default, Debug)]
 pub struct Histogram {
-    pub weights: BTreeMap<u64, u64>,
+    pub weights: SortedMap<u64, u64>,
     /// The sum of `weights`.
     weight: u64,
     pub count: u64,

@@ -5,8 +5,8 @@
 //! without its dashes, and as 16 bytes, which is how database drivers send it. To replace an id of another length in a
 //! binary sample, a marker has the form `q7`, digits, `z`.
 
+use kafka::collections::SortedSet;
 use memchr::memmem;
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// The length of a marker in the form of a UUID.
@@ -87,7 +87,7 @@ pub fn markers_in(pieces: &[&[u8]]) -> Vec<Box<str>> {
         (&PREFIX_IN_BYTES, uuid_in_bytes),
         (OTHER_PREFIX.as_bytes(), of_other_length),
     ];
-    let mut found = BTreeSet::new();
+    let mut found = SortedSet::new();
     for bytes in pieces {
         for (prefix, read) in forms {
             found.extend(

@@ -241,12 +241,12 @@ impl Convert for BTreeSet<FaultKind> {
 
     #[inline]
     fn into_working(self) -> Self::Working {
-        self.into_iter().map(FaultKind::working).collect_set()
+        self.into_iter().map(FaultKind::working).collect_btree_set()
     }
 
     #[inline]
     fn from_working(kinds: Self::Working) -> Self {
-        kinds.into_iter().filter_map(FaultKind::counting).collect_set()
+        kinds.into_iter().filter_map(FaultKind::counting).collect_btree_set()
     }
 }
 
@@ -257,7 +257,7 @@ impl Convert for BTreeMap<FaultKind, u64> {
 
     #[inline]
     fn into_working(self) -> Self::Working {
-        self.into_iter().map(|(kind, trials)| (kind.working(), trials)).collect_map()
+        self.into_iter().map(|(kind, trials)| (kind.working(), trials)).collect_btree_map()
     }
 
     #[inline]

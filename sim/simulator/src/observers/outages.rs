@@ -38,6 +38,7 @@ use crate::engine::net::link::Links;
 use elections::{BlockedElections, NoElection};
 use errors::{Cause, ClientErrors};
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedSet;
 use kafka::command::Delivery;
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, TopicPartition};
@@ -45,7 +46,6 @@ use kafka::messages::Response;
 use kafka::partition_map::PartitionMap;
 use kafka::time::{Micros, Time};
 use readers::Readers;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// How long one partition, or several partitions combined, had no leader or fewer in-sync replicas than
@@ -110,7 +110,7 @@ pub struct Partition {
 
 /// A stopwatch that measures how long a condition is true, such as a partition having no leader.
 #[derive(Copy, Clone, Default, Debug)]
-struct Stopwatch {
+pub struct Stopwatch {
     since: Option<Time>,
     total: Micros,
     longest: Micros,
@@ -215,7 +215,7 @@ impl Outages {
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn blocked_elections(&self, now: Time) -> BTreeSet<NoElection> {
+    pub fn blocked_elections(&self, now: Time) -> SortedSet<NoElection> {
         self.blocked_elections.all(now)
     }
 

@@ -8,10 +8,9 @@ use crate::engine::kernel::work::Work;
 use crate::engine::net::Packet;
 use crate::engine::net::connection::{AcceptorEnd, Connection};
 use crate::simulation::World;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::messages::Request;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 impl World {
     /// Returns whether a packet will need more than `time` to arrive, or waits for a fault to end.
@@ -37,7 +36,7 @@ impl World {
         // Ignore connections whose server process has ended. After a power loss, their packets may still reach the
         // restarted machine, but the new server process never reads them.
         let is_read = |connection: &&Connection| connection.acceptor_end != AcceptorEnd::Gone;
-        let read: BTreeSet<u32> =
+        let read: SortedSet<u32> =
             connections.all().filter(is_read).map(|connection| connection.id.0).collect_set();
         for (_, pending) in self.kernel.scheduler.queue.payloads() {
             if let Pending::Packet { connection, packet: arrives, .. } = pending

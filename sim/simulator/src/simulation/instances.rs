@@ -13,11 +13,12 @@ use crate::base::nodes::{INSTANCE_PREFIX, Status};
 use crate::base::part_name::PartName;
 use crate::engine::net::rules::Verdict;
 use crate::observers::trace::recorder::Known;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{ConnectionId, NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 
 /// The most instances of a service.
@@ -180,23 +181,23 @@ struct Instance {
 /// The instances of a run. Most runs have none.
 #[derive(Clone, Default, Debug)]
 pub struct Instances {
-    all: BTreeMap<InstanceId, Instance>,
+    all: SortedMap<InstanceId, Instance>,
     /// What times out as soon as an instance has ended.
     pub(crate) expires_on_exit: Expiring,
-    connections: BTreeMap<ConnectionId, InstanceId>,
+    connections: SortedMap<ConnectionId, InstanceId>,
     /// The instance that has last used each member id and transactional id.
-    owners: BTreeMap<Identity, InstanceId>,
+    owners: SortedMap<Identity, InstanceId>,
     /// The member ids and transactional ids of processes that have ended, unless another process has used them since.
-    orphans: BTreeSet<Identity>,
+    orphans: SortedSet<Identity>,
     /// The faults that have found their request during the current event, and are applied after it.
     aimed: VecDeque<(InstanceId, InstanceFault, Moment)>,
     changes: VecDeque<(InstanceId, Change)>,
     /// The latest request of a running instance to fetch each partition, with its offset.
-    fetched: BTreeMap<TopicPartition, (InstanceId, Offset)>,
+    fetched: SortedMap<TopicPartition, (InstanceId, Offset)>,
     /// The topics that any instance has ever asked to fetch.
     fetched_topics: BTreeSet<Topic>,
     /// The services that wait for requests on a port, and need not send any of their own.
-    pub(crate) listening: BTreeSet<PartName>,
+    pub(crate) listening: SortedSet<PartName>,
     /// When an instance first sent a request, or was found to listen.
     pub first_request: Option<Time>,
 }

@@ -6,11 +6,12 @@ use super::World;
 use crate::base::nodes::Nodes;
 use crate::engine::kernel::machine::Machine;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, find};
+use kafka::collections::SortedMap;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// A change of the committed log of a partition.
 #[derive(Clone, Debug)]
@@ -31,7 +32,7 @@ pub enum LogChange {
 #[derive(Clone, Debug)]
 pub(super) struct LogChanges {
     topics: BTreeSet<Topic>,
-    reported: BTreeMap<TopicPartition, Reported>,
+    reported: SortedMap<TopicPartition, Reported>,
     /// The change counter of the partitions' states at the last event. An election can rewrite a committed log.
     states_version: u64,
     changes: VecDeque<(Time, TopicPartition, LogChange)>,
@@ -94,7 +95,7 @@ impl World {
     pub fn watch_topics(&mut self, topics: BTreeSet<Topic>) {
         assert!(self.log_changes.is_none(), "the topics are chosen once");
         let changes =
-            LogChanges { topics, reported: BTreeMap::new(), states_version: 0, changes: VecDeque::new() };
+            LogChanges { topics, reported: SortedMap::new(), states_version: 0, changes: VecDeque::new() };
         self.log_changes = Some(Box::new(changes));
     }
 

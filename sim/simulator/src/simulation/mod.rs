@@ -41,7 +41,7 @@ use crate::observers::timeline::{Timeline, TimelineContext};
 use crate::observers::trace::recorder::Recorder;
 use kafka::admin::Operator;
 use kafka::broker::Broker;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::ids::NodeId;
@@ -94,7 +94,7 @@ pub struct World {
     /// The clients and users. `None` as long as there are neither real clients nor users.
     accounts: Option<Arc<kafka::security::Accounts>>,
     /// The number of failed logins of each user whose password was invalid.
-    failed_logins: BTreeMap<Arc<str>, u64>,
+    failed_logins: SortedMap<Arc<str>, u64>,
     /// The state of the simulation kernel: the event queue, the network, the machines, and the hash of all events so
     /// far.
     ///
@@ -122,7 +122,7 @@ pub struct World {
     pub client_timeouts: client_timeouts::ClientTimeouts,
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
-    halts: BTreeMap<NodeId, halts::Halt>,
+    halts: SortedMap<NodeId, halts::Halt>,
     /// `None` unless a test has asked for it.
     application_log: Option<Vec<application_log::Entry>>,
 }
@@ -205,11 +205,11 @@ impl World {
             client_timeouts: client_timeouts::ClientTimeouts::default(),
             system: system::System::default(),
             log_changes: None,
-            halts: BTreeMap::new(),
+            halts: SortedMap::new(),
             application_log: None,
             resets: 0,
             accounts: None,
-            failed_logins: BTreeMap::new(),
+            failed_logins: SortedMap::new(),
             kernel: Kernel {
                 scheduler,
                 network,
@@ -451,7 +451,7 @@ fn client_ids(spec: &WorldSpec) -> BTreeMap<NodeId, Arc<str>> {
         };
         Some((NodeId(index as u16), own.unwrap_or_else(|| node.name.as_str().into())))
     };
-    spec.nodes.iter().enumerate().filter_map(client_id).collect_map()
+    spec.nodes.iter().enumerate().filter_map(client_id).collect_btree_map()
 }
 
 /// Returns the configuration of the KRaft quorum, or `None` if the cluster has no KRaft controllers.

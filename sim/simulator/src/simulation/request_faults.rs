@@ -13,6 +13,7 @@ use crate::base::facts::{EventId, MessageRuleId, Side};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::net::rules::{Effects, Verdict};
+use kafka::collections::SortedMap;
 use kafka::command::NodeCommand;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};
@@ -22,7 +23,6 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::ReplyTo;
 use kafka::time::{Micros, Time};
 use kafka::transaction::records::TransactionState;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A point in the exchange of a request: before it arrives ([`Side::Request`]), or after it has succeeded.
@@ -170,13 +170,13 @@ pub struct RequestFaults {
     /// The faults that can still apply, oldest first.
     waiting: Vec<(MessageRuleId, RequestFault)>,
     /// The number of requests to which each fault has applied, if there were any.
-    taken: BTreeMap<MessageRuleId, u32>,
+    taken: SortedMap<MessageRuleId, u32>,
     /// When each fault with a duration ends, once it has applied.
-    ends: BTreeMap<MessageRuleId, Time>,
+    ends: SortedMap<MessageRuleId, Time>,
     /// The number of faults so far.
     added: usize,
     /// The plan for the response that is due next on each connection.
-    planned: BTreeMap<ConnectionId, Planned>,
+    planned: SortedMap<ConnectionId, Planned>,
 }
 
 impl RequestFaults {

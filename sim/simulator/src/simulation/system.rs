@@ -11,10 +11,11 @@ use super::instances::{InstanceFault, InstanceId};
 use crate::base::facts::MessageRuleId;
 use crate::base::part_name::PartName;
 use crate::engine::net::rules::Effects;
+use kafka::collections::SortedSet;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::fmt;
 
 /// How long a fault waits for the exchanges that follow one with an id. Then it waits for the next id instead, because
@@ -221,7 +222,7 @@ pub struct System {
     orders: VecDeque<SystemOrder>,
     /// The faults that can still apply, oldest first.
     waiting: Vec<Waiting>,
-    applied: BTreeSet<MessageRuleId>,
+    applied: SortedSet<MessageRuleId>,
     /// The number of faults so far that wait for an exchange.
     added: usize,
     /// The time by which all outages and delays so far will have ended.

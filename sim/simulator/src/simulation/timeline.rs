@@ -8,9 +8,9 @@ use crate::base::nodes::client_node_name;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{PendingRequest, Usage};
 use crate::observers::timeline::{Machines, Timeline, TimelineContext};
+use kafka::collections::SortedSet;
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl World {
@@ -63,7 +63,7 @@ impl Machines for World {
         self.kernel.network.links.is_cut(from, to)
     }
 
-    fn holds(&self) -> BTreeSet<(NodeId, NodeId)> {
+    fn holds(&self) -> SortedSet<(NodeId, NodeId)> {
         self.kernel.network.links_with_held_packets()
     }
 

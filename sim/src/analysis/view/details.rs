@@ -2,6 +2,7 @@
 //! transactions, the metadata quorum, load, batches and storage.
 
 use super::model::ViewModel;
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use serde_json::{Map, Value, json};
 use simulator::base::facts::EventId;
@@ -34,7 +35,7 @@ impl ViewModel<'_> {
         self.changes(series, |state| state.as_ref().map_or(Value::Null, &value))
     }
 
-    fn offsets(&self, all: &BTreeMap<TopicPartition, Series<Option<Offset>>>) -> Map<String, Value> {
+    fn offsets(&self, all: &SortedMap<TopicPartition, Series<Option<Offset>>>) -> Map<String, Value> {
         all.iter()
             .map(|(of, series)| (of.to_string(), self.optional(series, |offset| offset.0.into())))
             .collect()

@@ -32,6 +32,7 @@ pub(crate) use logins::{Login, Protocol};
 pub(crate) use users::Users;
 
 use certificates::Certificates;
+use kafka::collections::SortedMap;
 use kafka::config::SecurityConfig;
 use kafka::ids::BrokerId;
 use kafka::security::Mechanism;
@@ -62,7 +63,7 @@ impl Security {
         users: Users,
         tls: Option<&Path>,
         host: &str,
-        brokers: BTreeMap<BrokerId, SecurityConfig>,
+        brokers: SortedMap<BrokerId, SecurityConfig>,
     ) -> Result<Security, Problem> {
         let protocol = Protocol { has_sasl: !users.is_empty(), has_tls: tls.is_some() };
         if protocol.has_sasl && brokers.values().any(|config| config.mechanisms.is_empty()) {

@@ -30,9 +30,14 @@ fn is_routine(api: ApiKey) -> bool {
 pub(super) fn events(traffic: &Traffic, cluster: &ClusterHistory) -> Vec<Event> {
     let Some(since) = traffic.followed.counted.as_ref().map(|period| period.start) else { return Vec::new() };
     let mut events = Vec::new();
-    let active =
-        traffic.tallies.iter().filter(|tally| tally.count > 0).map(|tally| tally.instance).collect_set();
-    let mut instances = Vec::from_iter(traffic.tallies.iter().map(|tally| tally.instance).collect_set());
+    let active = traffic
+        .tallies
+        .iter()
+        .filter(|tally| tally.count > 0)
+        .map(|tally| tally.instance)
+        .collect_btree_set();
+    let mut instances =
+        Vec::from_iter(traffic.tallies.iter().map(|tally| tally.instance).collect_btree_set());
     instances.sort_by_key(|instance| !active.contains(instance));
     for instance in instances.into_iter().take(MOST_INSTANCES) {
         let own = || traffic.tallies.iter().filter(|tally| tally.instance == instance);

@@ -245,7 +245,7 @@ fn in_inputs(runs: [&Run; 2]) -> Option<String> {
         Input::Service(ServiceEvent::Connects { instance, connection }) => Some((*connection, *instance)),
         _ => None,
     });
-    let owners: BTreeMap<u64, InstanceId> = connected.collect_map();
+    let owners: BTreeMap<u64, InstanceId> = connected.collect_btree_map();
     let [one, other] =
         inputs.map(|input| input.map_or("nothing more happens".to_owned(), |it| in_words(it, &owners)));
     Some(match inputs {

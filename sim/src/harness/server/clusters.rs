@@ -30,7 +30,7 @@ pub(crate) fn serve<'a>(
     assert_eq!(service.is_some(), options.program.is_some(), "the `service` step starts the program");
     let mut writer =
         options.record.as_ref().map(|path| Writer::create(path, options.record_limit)).transpose()?;
-    setup.addresses = gateway.addresses().brokers.iter().cloned().collect_map();
+    setup.addresses = gateway.addresses().brokers.iter().cloned().collect_btree_map();
     let mut shared = Shared {
         gateway,
         instances: Instances::new(options.program),

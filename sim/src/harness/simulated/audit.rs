@@ -268,7 +268,7 @@ impl Application {
             unknown_count: account.unknown.len() as u64,
             unknown_groups: account.unknown_groups.iter().take(MOST_LISTED).cloned().collect(),
             unknown_topics: account.unknown_topics.iter().take(MOST_LISTED).cloned().collect(),
-            fail_on: account.fail_on.iter().map(|&finding| (finding, checked(finding))).collect_map(),
+            fail_on: account.fail_on.iter().map(|&finding| (finding, checked(finding))).collect_btree_map(),
         }
     }
 }

@@ -107,12 +107,12 @@ impl<'a> Front<'a> {
             protocol: setup.protocol(),
             translator,
             certified: BTreeMap::new(),
-            listeners: [(None, setup.addresses.clone())].into_iter().collect_map(),
+            listeners: [(None, setup.addresses.clone())].into_iter().collect_btree_map(),
             connecting: BTreeMap::new(),
             simulated: BTreeMap::new(),
             connections: BTreeMap::new(),
             heartbeats: Heartbeats::default(),
-            listening: setup.addresses.keys().map(|broker| (*broker, true)).collect_map(),
+            listening: setup.addresses.keys().map(|broker| (*broker, true)).collect_btree_map(),
             service,
             denials: 0,
             skipped_to: Time::ZERO,
@@ -123,7 +123,8 @@ impl<'a> Front<'a> {
     /// Sets the ports that brokers advertise to an instance, in the order of the brokers' ids.
     pub fn set_ports(&mut self, instance: InstanceId, ports: Vec<u16>) {
         let addresses = ports.into_iter().map(|port| (Ipv4Addr::LOCALHOST.to_string().into(), port));
-        self.listeners.insert(Some(instance), self.listening.keys().copied().zip(addresses).collect_map());
+        self.listeners
+            .insert(Some(instance), self.listening.keys().copied().zip(addresses).collect_btree_map());
     }
 
     pub fn set_memory_full(&mut self, is_full: bool) {

@@ -76,7 +76,7 @@ fn partitions(topic: Topic, world: &World) -> impl Iterator<Item = TopicPartitio
 /// Returns the groups that have committed an offset, as their coordinators know them.
 fn committing_groups(world: &World) -> Vec<&Group> {
     let known = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
-    let names = known.map(|group| &*group.name).collect_set();
+    let names = known.map(|group| &*group.name).collect_btree_set();
     let current = names.into_iter().filter_map(|name| ClusterView(world).group(name));
     current.map(|(_, group)| group).filter(|group| !group.offsets.is_empty()).collect()
 }

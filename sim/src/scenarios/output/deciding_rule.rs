@@ -165,7 +165,7 @@ const MIN_DIFFERING_SEEDS: usize = 6;
 /// and names of behaviours that differ between Kafka releases. The listed behaviours are the first to be tested when
 /// two releases give different results.
 fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
-    ready.scenario().read.iter().map(|read| what_is_read(read)).collect_set()
+    ready.scenario().read.iter().map(|read| what_is_read(read)).collect_btree_set()
 }
 
 /// Finds the changes in Kafka's behaviour that give a scenario different results in two releases.
@@ -362,13 +362,13 @@ fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + u
 fn alike(one: &Verdict, other: &Verdict) -> bool {
     fn lost(verdict: &Verdict) -> BTreeSet<&str> {
         let name = |loss: &'_ String| Batches::parse(loss).is_some();
-        verdict.loses.iter().map(|loss| if name(loss) { "" } else { loss }).collect_set()
+        verdict.loses.iter().map(|loss| if name(loss) { "" } else { loss }).collect_btree_set()
     }
     violations(one, other) && lost(one) == lost(other) && one.by == other.by
 }
 
 fn violations(one: &Verdict, other: &Verdict) -> bool {
-    let sorted = |verdict: &'_ Verdict| verdict.violates.iter().cloned().collect_set();
+    let sorted = |verdict: &'_ Verdict| verdict.violates.iter().cloned().collect_btree_set();
     sorted(one) == sorted(other)
 }
 

@@ -51,7 +51,7 @@ const OTHER_SUBJECTS: &str = "connector sink Debezium JDBC schema registry Avro 
 /// The common questions, each with the words by which it is found.
 static COMMON_QUESTIONS: LazyLock<Vec<(Question, BTreeSet<String>)>> = LazyLock::new(|| {
     let words_of = |common: Question| words(&[common.text, common.further_words].join(" "));
-    Question::all().map(|common| (common, words_of(common).into_iter().collect_set())).collect()
+    Question::all().map(|common| (common, words_of(common).into_iter().collect_btree_set())).collect()
 });
 
 /// A built-in scenario, with the text that is indexed so that users can find it by keyword.
@@ -241,7 +241,7 @@ fn weighted_words(
     let candidates = LazyCell::new(|| {
         let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| is_prominent(worth));
         let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
-        known.map(String::as_str).collect_set()
+        known.map(String::as_str).collect_btree_set()
     });
     let correction = |word: &str| {
         if word.len() < SHORTEST_TYPO
@@ -263,7 +263,7 @@ fn weighted_words(
             count => Some((word, rarity(count))),
         }
     };
-    words(question).into_iter().chain(issue_numbers(question)).filter_map(weighted).collect_map()
+    words(question).into_iter().chain(issue_numbers(question)).filter_map(weighted).collect_btree_map()
 }
 
 #[cfg(test)]

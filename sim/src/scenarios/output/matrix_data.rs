@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub fn matrix_json(rows: &[Row]) -> Value {
     let letters = letters(rows);
     let cells = rows.iter().flat_map(|(_, cells)| cells);
-    let releases: Vec<Release> = cells.map(|(release, _)| *release).collect_set().into_iter().collect();
+    let releases: Vec<Release> = cells.map(|(release, _)| *release).collect_btree_set().into_iter().collect();
     let story = |(path, cells): &Row| {
         let cells = cells.iter().map(|(release, cell)| {
             let place = releases.iter().position(|known| known == release);
@@ -40,7 +40,7 @@ fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
         })
     };
     let names = PROPERTIES.iter().map(|property| property.name).filter(|name| is_violated(name));
-    names.zip(('A'..='Z').chain('a'..='z')).collect_map()
+    names.zip(('A'..='Z').chain('a'..='z')).collect_btree_map()
 }
 
 /// Abbreviates the outcome of a scenario in one Kafka release. Each violated property is shown as one letter. If more

@@ -169,7 +169,7 @@ pub fn of_word(word: &str) -> Option<String> {
     let has_word = |entry: &Entry| entry.names().any(|name| in_words(name).contains(&word));
     let Some(mut text) = selected(&parts, is_called) else { return selected(&parts, has_word) };
     let others = parts.iter().flat_map(|part| &part.entries).filter(|it| has_word(it) && !is_called(it));
-    let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_set());
+    let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_btree_set());
     if !others.is_empty() {
         text += &format!("\n{}\n", wrapped(&format!("See also: {}", others.join(", ")), PAGE).join("\n"));
     }

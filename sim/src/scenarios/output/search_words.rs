@@ -76,7 +76,7 @@ const ABBREVIATIONS: &[(&str, &str)] = &[
 /// Splits a text into normalised words. A compound word, such as `min.insync.replicas` or `acks=1`, yields both the
 /// whole word and its parts. An error code and its exception are the same whole word.
 pub(super) fn words(text: &str) -> Vec<String> {
-    static IGNORED: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_set());
+    static IGNORED: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_btree_set());
     let says_something = |word: &str| {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
         !is_number && !IGNORED.contains(word)
@@ -120,7 +120,10 @@ fn abbreviation_in(word: &str) -> String {
 /// Returns the term that a word in lower case abbreviates. The word may be a plural, or have a value.
 fn spelled_out(word: &str) -> Option<&'static str> {
     static TERMS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
-        ABBREVIATIONS.iter().flat_map(|(term, all)| all.split(' ').map(|short| (short, *term))).collect_map()
+        ABBREVIATIONS
+            .iter()
+            .flat_map(|(term, all)| all.split(' ').map(|short| (short, *term)))
+            .collect_btree_map()
     });
     let short = abbreviation_in(word);
     TERMS.get(short.as_str()).or_else(|| TERMS.get(short.strip_suffix('s')?)).copied()

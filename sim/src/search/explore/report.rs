@@ -264,7 +264,7 @@ fn paragraph(title: &str, parts: &[String]) -> String {
 /// Formats the coverage report: what occurred in the trials and what never did. The report helps to tune the weights of
 /// the `enabled` kinds of fault.
 pub fn coverage(enabled: &[FaultKind], coverage: &Coverage) -> String {
-    let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect_set();
+    let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect_btree_set();
     let all_rules = Rules::list().len();
     let silent = coverage.silent();
     let mut text = format!(

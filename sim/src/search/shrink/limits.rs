@@ -35,7 +35,7 @@ pub(super) fn in_force(plan: &Scenario, world: &World) -> BTreeSet<String> {
 fn set_by(steps: &[Step]) -> BTreeSet<String> {
     let mut limits = BTreeSet::new();
     follow(steps, true, &mut limits);
-    limits.into_iter().map(|(_, name)| name).collect_set()
+    limits.into_iter().map(|(_, name)| name).collect_btree_set()
 }
 
 /// Updates `limits`, the quotas and connection limits in force, with the changes that `steps` make. Each entry is a

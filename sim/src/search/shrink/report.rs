@@ -44,7 +44,7 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let release = case.release;
     let mut scenario = with_short_record_names(&case.plan);
     let case = Case { plan: scenario.clone(), ..case };
-    let all = (0..case.plan.steps.len()).collect_set();
+    let all = (0..case.plan.steps.len()).collect_btree_set();
     let mut finding = Finding::of_reason(bench.failure.clone(), &bench.reason);
     if let Ok(run) = FailingRun::record(&case) {
         label(&mut scenario, &run.slice(&bench.failure, &all), release);

@@ -9,6 +9,7 @@
 use super::KRaftControl;
 use super::lifecycle::Phase;
 use crate::broker::data_plane::DataPlane;
+use crate::collections::SortedMap;
 use crate::ids::{BrokerEpoch, DirectoryId, TopicId, TopicPartition};
 use crate::log::meta_properties;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
@@ -17,7 +18,6 @@ use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note};
 use crate::rules::quorum::offline_replica::OfflineReplica;
 use crate::time::Time;
-use std::collections::BTreeMap;
 
 /// The maximum number of partitions in one AssignReplicasToDirs request (`MAX_ASSIGNMENTS_PER_REQUEST`).
 const MAX_ASSIGNMENTS: usize = 2250;
@@ -158,7 +158,7 @@ impl KRaftControl {
             return;
         }
         self.assigns_at = Time::NEVER;
-        let mut misplaced: BTreeMap<DirectoryId, Vec<(TopicId, i32)>> = BTreeMap::new();
+        let mut misplaced: SortedMap<DirectoryId, Vec<(TopicId, i32)>> = SortedMap::new();
         for (id, partition, state) in self.image.partitions() {
             if let Some(directory) = self.directory_to_report(partition, state, data) {
                 misplaced.entry(directory).or_default().push((id, partition.partition));

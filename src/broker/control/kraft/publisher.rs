@@ -8,7 +8,7 @@ use super::KRaftControl;
 use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
 use crate::broker::dynamic_defaults::DynamicDefaults;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
@@ -19,7 +19,7 @@ use crate::metadata::image::{Change, MetadataImage, PartitionRegistration};
 use crate::node::{Effect, Env, ExitReason, Purpose};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::quorum::stray_replicas::StrayReplicas;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The changes that the broker has read from the metadata log but has not applied yet (`MetadataDelta`).
@@ -65,7 +65,7 @@ pub(super) struct Configs {
     dynamic: DynamicDefaults,
     /// The broker's defaults for topics, including dynamic changes.
     defaults: TopicConfig,
-    known: BTreeMap<Topic, TopicConfig>,
+    known: SortedMap<Topic, TopicConfig>,
 }
 
 impl Configs {
@@ -75,7 +75,7 @@ impl Configs {
             era: Arc::clone(era),
             defaults,
             dynamic: DynamicDefaults::new(static_config),
-            known: BTreeMap::new(),
+            known: SortedMap::new(),
         }
     }
 
@@ -173,7 +173,7 @@ impl KRaftControl {
         };
         let hosted = unassigned.chain(changes.removed.iter().copied().filter(is_old)).chain(strays);
         let stopped: BTreeSet<TopicPartition> =
-            hosted.filter(|partition| data.replicas.partition(*partition).is_some()).collect_set();
+            hosted.filter(|partition| data.replicas.partition(*partition).is_some()).collect_btree_set();
         if !stopped.is_empty() {
             let stopped: Vec<_> = stopped.iter().map(|partition| (*partition, true)).collect();
             data.stop_replicas(&stopped, env);
@@ -187,7 +187,8 @@ impl KRaftControl {
             data.set_entities(&self.image);
             settings.extend(self.image.topic_ids.keys());
         }
-        let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect_set();
+        let changed_topics: BTreeSet<Topic> =
+            states.iter().map(|state| state.partition.topic).collect_btree_set();
         for &topic in settings.union(&changed_topics) {
             let config = self.configs.read(topic, &self.image, env);
             if settings.contains(&topic) {
@@ -263,7 +264,7 @@ impl KRaftControl {
     }
 
     fn topic_ids_of(&self, states: &[LeaderAndIsrPartition]) -> Vec<(Topic, TopicId)> {
-        let topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect_set();
+        let topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect_btree_set();
         topics.into_iter().filter_map(|topic| Some((topic, *self.image.topic_ids.get(&topic)?))).collect()
     }
 
@@ -282,7 +283,7 @@ impl KRaftControl {
             count => live[(env.entropy.draw(Purpose::LeastLoadedNode) % count as u64) as usize].0,
         };
         data.replicas.broker_epochs =
-            self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect_map();
+            self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect_btree_map();
         let stopping = unfenced.clone().filter(|(_, broker)| broker.in_controlled_shutdown);
         data.replicas.stopping_brokers = stopping.map(|(id, _)| *id).collect();
         let gone = removed.iter().map(|partition| LeaderAndIsrPartition {

@@ -10,20 +10,18 @@ use crate::admin::tool::{Next, data_of, unexpected};
 use crate::admin::topic_config::AlterTopicConfig;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::data_plane::DataPlane;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap};
 use crate::common::znode::broker_entity;
 use crate::config::{ConfigDescriber, StoredSettings, TieredStorage};
 use crate::ids::{BrokerId, Topic};
-use crate::messages::Form;
 use crate::messages::describe_configs::DescribeConfigsRequest;
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{OpResult, ZkError};
-use crate::messages::{Request, Response};
+use crate::messages::{Form, Request, Response};
 use crate::node::{Env, ReplyTo};
 use crate::security::Capabilities;
 use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
 use crate::zookeeper::znode::{ZnodeData, topic_config_path};
-use std::collections::BTreeMap;
 
 /// A config request that waits for ZooKeeper.
 #[derive(Clone, Debug)]
@@ -130,7 +128,7 @@ impl ZooKeeperControl {
     ) {
         match pending {
             ConfigRequest::Describe(reply_to, request) => {
-                let read: BTreeMap<Topic, _> = topics(&request).zip(outcome).collect_map();
+                let read: SortedMap<Topic, _> = topics(&request).zip(outcome).collect_map();
                 let of_topic = |topic: Topic| match &read[&topic] {
                     Ok(OpResult::Data(ZnodeData::Config(settings), _)) => Ok((**settings).clone()),
                     Ok(_) | Err(ZkError::NoNode) => Ok(StoredSettings::new()),

@@ -33,6 +33,7 @@ pub use requests::{CarriedOut, Control};
 
 use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::broker::dynamic_defaults::DynamicDefaults;
+use crate::collections::SortedMap;
 use crate::common::Component;
 use crate::common::znode::broker_entity;
 use crate::config::BrokerConfig;
@@ -52,7 +53,7 @@ use lifecycle::Lifecycle;
 use offsets_topic::TopicCreation;
 use producer_ids::PendingClaim;
 use shutdown::Shutdown;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use to_controller::ToController;
 use topic_admin::TopicAdmin;
@@ -68,7 +69,7 @@ pub(in crate::broker) struct ZooKeeperControl {
     dynamic_defaults: DynamicDefaults,
     /// The pending requests that describe or alter configs, keyed by the ticket of the ZooKeeper operations that each
     /// one waits for.
-    config_requests: BTreeMap<Ticket, ConfigRequest>,
+    config_requests: SortedMap<Ticket, ConfigRequest>,
     lifecycle: Lifecycle,
     requests: Control,
     isr_writer: IsrWriter,
@@ -106,7 +107,7 @@ impl ZooKeeperControl {
             to_controller: ToController::new(config, era, Component::ZooKeeperControllerChannel.number()),
             configs: Arc::new(TopicConfigs::new(era, &config.topic_defaults)),
             dynamic_defaults: DynamicDefaults::new(config),
-            config_requests: BTreeMap::new(),
+            config_requests: SortedMap::new(),
             lifecycle: Lifecycle::new(),
             requests: Control::new(),
             isr_writer: IsrWriter::new(era.rules.expired_isr_write),

@@ -217,7 +217,7 @@ impl ZooKeeperControl {
     /// Returns the topics whose configs must be read before this request is applied: those for which it creates a log.
     fn unread_topics(&self, request: &LeaderAndIsrRequest, data: &DataPlane) -> BTreeSet<Topic> {
         let creates = |state: &&LeaderAndIsrPartition| self.needs_settings(state, data);
-        request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect_set()
+        request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect_btree_set()
     }
 
     fn needs_settings(&self, state: &LeaderAndIsrPartition, data: &DataPlane) -> bool {
@@ -275,7 +275,7 @@ impl ZooKeeperControl {
         }
         let mut answers = Vec::with_capacity(request.partitions.len());
         let (mut to_lead, mut to_follow, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
-        let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect_map();
+        let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect_btree_map();
         for state in request.partitions {
             let topic_id = topic_ids.get(&state.partition.topic).copied();
             let is_missing = !state.is_new

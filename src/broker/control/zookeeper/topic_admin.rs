@@ -272,7 +272,7 @@ impl ZooKeeperControl {
             operation.create(topic, new, data)
         };
         response.topics =
-            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_map();
+            request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_btree_map();
         response.list_configs(&self.config_describer(data));
         (operation.response, operation.validate_only) =
             (Reply::CreateTopics(response), request.validate_only);
@@ -287,7 +287,7 @@ impl ZooKeeperControl {
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect_map();
+        let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect_btree_map();
         let reply = Reply::CreatePartitions(CompleteCreatePartitionsResponse { topics });
         let mut operation = Operation::new(reply_to, request.timeout, reply);
         operation.validate_only = request.validate_only;
@@ -320,7 +320,7 @@ impl ZooKeeperControl {
                 TopicKey::Name(_) => Err(KafkaError::UnknownTopicOrPartition.into()),
             }
         };
-        let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect_map();
+        let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect_btree_map();
         let unwritten = topics.values().flatten().map(|(topic, _)| (*topic, Change::Delete)).collect();
         let reply =
             Reply::DeleteTopics(CompleteDeleteTopicsResponse { topics, denied_names: Default::default() });

@@ -10,7 +10,7 @@
 //! message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
-use crate::collections::Collect;
+use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::config::TopicConfig;
 use crate::era::Era;
 use crate::ids::Topic;
@@ -29,10 +29,10 @@ type EntityConfig = Arc<BTreeMap<String, String>>;
 pub struct TopicConfigs {
     era: Arc<Era>,
     defaults: TopicConfig,
-    known: BTreeMap<Topic, TopicConfig>,
+    known: SortedMap<Topic, TopicConfig>,
     /// The sequence number of the newest config change notification that was processed.
     last_change: i64,
-    pending_reads: BTreeMap<Ticket, PendingRead>,
+    pending_reads: SortedMap<Ticket, PendingRead>,
     /// The topics whose configs must still be read, in this ZooKeeper session or the next.
     wanted: BTreeSet<Topic>,
     /// The entities other than topics whose configs must still be read, such as `clients/<default>`.
@@ -40,7 +40,7 @@ pub struct TopicConfigs {
     /// The configs of entities other than topics that the broker has read but not applied yet.
     pub(super) read_entities: Vec<(Arc<str>, EntityConfig)>,
     /// The dynamic broker settings that the broker has applied, by entity, such as `brokers/1`.
-    pub(super) brokers: BTreeMap<Arc<str>, EntityConfig>,
+    pub(super) brokers: SortedMap<Arc<str>, EntityConfig>,
     /// Whether the broker has read the entities that existed when it started.
     pub(super) has_read_entities: bool,
 }
@@ -79,13 +79,13 @@ impl TopicConfigs {
         TopicConfigs {
             era: Arc::clone(era),
             defaults: defaults.clone(),
-            known: BTreeMap::new(),
+            known: SortedMap::new(),
             last_change: -1,
-            pending_reads: BTreeMap::new(),
+            pending_reads: SortedMap::new(),
             wanted: BTreeSet::new(),
             wanted_entities: BTreeSet::new(),
             read_entities: Vec::new(),
-            brokers: BTreeMap::new(),
+            brokers: SortedMap::new(),
             has_read_entities: false,
         }
     }
@@ -187,7 +187,7 @@ impl TopicConfigs {
                 }
             }
             Some(PendingRead::Notifications(numbers)) => {
-                let mut changed = BTreeSet::new();
+                let mut changed = SortedSet::new();
                 for (number, result) in numbers.iter().zip(&outcome) {
                     // The ZooKeeper session has expired. The broker reads the remaining config change notifications in
                     // its next session.
@@ -232,7 +232,7 @@ impl TopicConfigs {
             let number: i64 = name.strip_prefix("config_change_")?.parse().ok()?;
             (number > self.last_change).then_some((number, name))
         });
-        let newer: BTreeMap<i64, &String> = numbered.collect_map();
+        let newer: SortedMap<i64, &String> = numbered.collect_map();
         if newer.is_empty() {
             return;
         }

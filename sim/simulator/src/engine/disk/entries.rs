@@ -4,7 +4,7 @@
 //! the names is slow because they share long prefixes. Entries are therefore grouped by name length, which rules out
 //! most names without comparing bytes.
 
-use std::collections::BTreeMap;
+use kafka::collections::SortedMap;
 use std::sync::Arc;
 
 /// An entry in a directory of the simulated disk: a file or a subdirectory.
@@ -18,7 +18,7 @@ pub enum Entry {
 
 /// Directory entries, grouped by name length (there are few distinct lengths) and then keyed by name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Entries(Vec<(usize, BTreeMap<Arc<str>, Entry>)>);
+pub(super) struct Entries(Vec<(usize, SortedMap<Arc<str>, Entry>)>);
 
 impl Entries {
     /// Returns the index of the group of directory entries whose names are as long as `name`, if there is one. Entries
@@ -33,7 +33,7 @@ impl Entries {
 
     pub fn insert(&mut self, name: &Arc<str>, entry: Entry) {
         let place = self.group_index(name).unwrap_or_else(|| {
-            self.0.push((name.len(), BTreeMap::new()));
+            self.0.push((name.len(), SortedMap::new()));
             self.0.len() - 1
         });
         self.0[place].1.insert(Arc::clone(name), entry);

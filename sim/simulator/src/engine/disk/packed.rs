@@ -12,12 +12,12 @@
 use super::file::Piece;
 use super::shrunk::Shrunk;
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::disk::{Extent, HEADER_LENGTH};
 use kafka::log::batch::KnownCrc;
 use kafka::log::compression::CompressionType;
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -187,7 +187,7 @@ thread_local! {
 /// The compressed file chunks that are in use, keyed by the hash of their bytes so that replicas can share them.
 #[derive(Default)]
 struct Pool {
-    known: BTreeMap<u64, Weak<Packed>>,
+    known: SortedMap<u64, Weak<Packed>>,
     /// The number of entries at which the cache of compressed file chunks is next cleaned up. The cleanup removes the
     /// chunks that no file uses any more.
     full: usize,

@@ -5,10 +5,9 @@
 //! rename between directories is two operations, but no node does that. A flush makes the live entries durable.
 
 use super::entries::{Entries, Entry};
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedSet};
 use kafka::disk::DiskError;
 use kafka::time::Time;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
@@ -36,14 +35,14 @@ struct Directory {
 pub struct Tree {
     directories: Vec<Arc<Directory>>,
     /// The directories in which a creation, deletion or rename has not reached the disk yet.
-    changed: BTreeSet<u32>,
+    changed: SortedSet<u32>,
     /// The number of operations in the file system journal so far, including file truncations.
     operations: u64,
 }
 
 impl Default for Tree {
     fn default() -> Self {
-        Tree { directories: vec![Arc::default()], changed: BTreeSet::new(), operations: 0 }
+        Tree { directories: vec![Arc::default()], changed: SortedSet::new(), operations: 0 }
     }
 }
 

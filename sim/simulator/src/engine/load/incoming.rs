@@ -11,9 +11,10 @@ use crate::base::facts::EventId;
 use crate::engine::kernel::work::{Item, Work};
 use crate::engine::net::Packet;
 use crate::engine::net::connection::Direction;
+use kafka::collections::SortedMap;
 use kafka::ids::ConnectionId;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// A packet of at most this many bytes fits one Ethernet frame, and is received at once.
 const FRAME: u64 = 1500;
@@ -41,9 +42,9 @@ struct Fetcher {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Incoming {
     /// The packets that are being received. The first one of each connection is using the network interface.
-    lanes: BTreeMap<LaneId, VecDeque<Inbound>>,
+    lanes: SortedMap<LaneId, VecDeque<Inbound>>,
     /// The replica fetcher threads that are busy.
-    fetchers: BTreeMap<ConnectionId, Fetcher>,
+    fetchers: SortedMap<ConnectionId, Fetcher>,
     /// The time that fetcher threads have spent on responses that they have finished.
     fetchers_busy: Micros,
 }

@@ -56,6 +56,7 @@ use call::{Call, Peer};
 use handlers::{Handler, RequestQueue};
 use incoming::{Incoming, LaneId};
 use kafka::broker::Broker;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::config::ThreadConfig;
 use kafka::ids::{ConnectionId, NodeId, TopicPartition};
 use kafka::messages::Request;
@@ -65,7 +66,7 @@ use page_cache::PageCache;
 use pool::Pool;
 use processors::Processor;
 use reports::Reports;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use storage::Storage;
 
 /// An action that the simulator's event loop must perform for a broker's threads.
@@ -144,13 +145,13 @@ pub(crate) struct BrokerMachine {
     disk: Resource<Waiter>,
     network_in: Resource<Waiter>,
     network_out: Resource<Waiter>,
-    timers: BTreeSet<(Time, Timer)>,
+    timers: SortedSet<(Time, Timer)>,
     actions: VecDeque<Action>,
     reports: Reports,
     storage: Storage,
     incoming: Incoming,
     acceptor: Acceptor,
-    peers: BTreeMap<ConnectionId, Peer>,
+    peers: SortedMap<ConnectionId, Peer>,
     processors: Pool<Processor>,
     request_queue: RequestQueue,
     control_plane_queue: RequestQueue,
@@ -158,7 +159,7 @@ pub(crate) struct BrokerMachine {
     /// The handler threads whose requests the broker can handle now, unless they need a locked log.
     ready_handlers: VecDeque<usize>,
     /// The locked logs, each with the number of threads that hold its lock.
-    locked: BTreeMap<TopicPartition, u32>,
+    locked: SortedMap<TopicPartition, u32>,
     lock_waiters: Vec<usize>,
     /// The partitions of each leader or ISR change that still needs CPU time. The first change is using the CPU.
     partition_changes: VecDeque<Vec<TopicPartition>>,
@@ -206,19 +207,19 @@ impl BrokerMachine {
             disk: Resource::new(1, now),
             network_in: Resource::new(1, now),
             network_out: Resource::new(1, now),
-            timers: BTreeSet::new(),
+            timers: SortedSet::new(),
             actions: VecDeque::new(),
             reports: Reports::default(),
             storage: Storage::new(cache),
             incoming: Incoming::default(),
             acceptor,
-            peers: BTreeMap::new(),
+            peers: SortedMap::new(),
             processors: Pool::new(config.network_threads, now),
             request_queue: RequestQueue::default(),
             control_plane_queue: RequestQueue::default(),
             handlers: Pool::new(config.io_threads, now),
             ready_handlers: VecDeque::new(),
-            locked: BTreeMap::new(),
+            locked: SortedMap::new(),
             lock_waiters: Vec::new(),
             partition_changes: VecDeque::new(),
             stepping: Thread::default(),

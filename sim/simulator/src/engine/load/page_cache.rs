@@ -8,8 +8,8 @@
 //!
 //! Left out: deleting or truncating a segment does not free its pages. They are evicted like any others.
 
+use kafka::collections::SortedMap;
 use kafka::time::Time;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The cache is divided into about this many pages, which bounds the simulator's memory.
@@ -37,12 +37,12 @@ struct Dirty {
 pub struct PageCache {
     capacity: u64,
     page_size: u64,
-    pages: BTreeMap<PageId, Page>,
+    pages: SortedMap<PageId, Page>,
     /// The cached pages, least recently used first.
-    by_use: BTreeMap<u64, PageId>,
+    by_use: SortedMap<u64, PageId>,
     uses: u64,
     cached_bytes: u64,
-    dirty: BTreeMap<u64, Dirty>,
+    dirty: SortedMap<u64, Dirty>,
     dirty_bytes: u64,
 }
 
@@ -52,11 +52,11 @@ impl PageCache {
         PageCache {
             capacity,
             page_size: (capacity / PAGES).max(SMALLEST_PAGE),
-            pages: BTreeMap::new(),
-            by_use: BTreeMap::new(),
+            pages: SortedMap::new(),
+            by_use: SortedMap::new(),
             uses: 0,
             cached_bytes: 0,
-            dirty: BTreeMap::new(),
+            dirty: SortedMap::new(),
             dirty_bytes: 0,
         }
     }

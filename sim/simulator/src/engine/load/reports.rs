@@ -5,11 +5,11 @@
 
 use super::BrokerMachine;
 use super::usage::{ByActivity, RequestTimes, ResourceUsage, Usage};
+use kafka::collections::SortedMap;
 use kafka::ids::ConnectionId;
 use kafka::messages::ApiKey;
 use kafka::note::{BrokerNote, RequestStage};
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// An overload condition has ended if it was not observed for this long.
 const PAUSE: Micros = Micros(5_000_000);
@@ -29,7 +29,7 @@ pub(super) struct Reports {
     /// The messages for the run's output that the simulator's event loop has not collected yet.
     notes: Vec<BrokerNote>,
     /// For each overload condition, when it was last observed, and its severity when it was last printed.
-    conditions: BTreeMap<&'static str, (Time, u64)>,
+    conditions: SortedMap<&'static str, (Time, u64)>,
     /// The start of the current sampling interval, and the use of the threads and the hardware until then.
     sample: (Time, Usage),
     /// The time that the handler threads had spent in each activity when the request queue last began to fill.

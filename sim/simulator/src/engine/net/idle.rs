@@ -4,9 +4,9 @@
 //! work as before.
 
 use super::connection::Connection;
+use kafka::collections::SortedMap;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 
 /// The idle timeout of the connections that one node opens to another.
 #[derive(Copy, Clone)]
@@ -21,9 +21,9 @@ pub(crate) struct IdleTimeout {
 #[derive(Clone, Default)]
 pub(crate) struct IdleTimeouts {
     /// The timeout for each pair of the node that opens connections and the node that accepts them.
-    pub timeouts: BTreeMap<(NodeId, NodeId), IdleTimeout>,
+    pub timeouts: SortedMap<(NodeId, NodeId), IdleTimeout>,
     /// The connections that were dropped, each with whether the link answers with a reset.
-    dropped: BTreeMap<ConnectionId, bool>,
+    dropped: SortedMap<ConnectionId, bool>,
     /// The ends of the connections that were found dropped, until the story has told them.
     pub newly_dropped: Vec<(NodeId, NodeId)>,
 }

@@ -36,6 +36,7 @@ use crate::base::tracing_log;
 use crate::engine::kernel::entropy::{Domain, up_to};
 use crate::engine::kernel::{Pending, Scheduler};
 use connection::{Connection, Connections, Direction, Parked};
+use kafka::collections::SortedSet;
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::messages::zookeeper::WatchEvent;
 use kafka::messages::{Request, Response};
@@ -241,8 +242,8 @@ impl Network {
     }
 
     /// Returns the sender and the receiver of each packet that an injected fault holds back.
-    pub(crate) fn links_with_held_packets(&self) -> std::collections::BTreeSet<(NodeId, NodeId)> {
-        let mut links = std::collections::BTreeSet::new();
+    pub(crate) fn links_with_held_packets(&self) -> SortedSet<(NodeId, NodeId)> {
+        let mut links = SortedSet::new();
         for connection in self.connections.all() {
             for direction in [Direction::Forward, Direction::Backward] {
                 if connection.lanes[direction as usize].backlog.iter().any(|parked| parked.held_by.is_some())

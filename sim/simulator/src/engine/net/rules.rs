@@ -6,6 +6,7 @@
 //! ([`Network::lose`](super::Network)).
 
 use crate::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::node::Channel;
@@ -19,14 +20,14 @@ pub struct MessageRules {
     /// The totals of the rules that were removed.
     removed: Effects,
     /// The removed rules that had found a message.
-    applied: std::collections::BTreeSet<MessageRuleId>,
+    applied: SortedSet<MessageRuleId>,
     /// The nodes that are dedicated KRaft controllers. An injected fault can hold, delay or drop fetches of the
     /// metadata log only if its filter names one of these nodes. This applies to both requests and responses.
     pub(crate) controllers: Vec<NodeId>,
     /// The node `clients`, which matches every real client in a fault's filter. Nodes with higher ids are real clients.
     pub(crate) all_clients: Option<NodeId>,
     /// The further operators of `trial serve`, each with the node that stands for it in a fault's filter.
-    pub(crate) aliases: std::collections::BTreeMap<NodeId, NodeId>,
+    pub(crate) aliases: SortedMap<NodeId, NodeId>,
 }
 
 /// What has become of the faults that wait for messages.

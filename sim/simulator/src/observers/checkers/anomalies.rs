@@ -15,10 +15,9 @@ use super::numbering::StoredBatch;
 use super::spans::Spans;
 use super::{Checks, Violation};
 use crate::base::record_name::RecordName;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The occurrences of one kind of anomaly. A run can have millions, so their labels are built only on demand.
@@ -141,8 +140,8 @@ pub(super) fn nonmonotonic_sends(checks: &Checks) -> Found<'_> {
     let mut sends: Vec<_> = acknowledged(checks).collect();
     // A step takes the ids for all its sends when it starts, so the ids are not in the order of the calls.
     sends.sort_by_key(|(send, _)| send.at);
-    let mut lost = LostBatches { history: &checks.history, dropped: BTreeMap::new() };
-    let mut highest: BTreeMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = BTreeMap::new();
+    let mut lost = LostBatches { history: &checks.history, dropped: SortedMap::new() };
+    let mut highest: SortedMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = SortedMap::new();
     let mut occurrences = Vec::new();
     for (send, offsets) in sends {
         let key = (send.producer, send.partition, send.is_deleted);
@@ -167,7 +166,7 @@ pub(super) fn nonmonotonic_sends(checks: &Checks) -> Found<'_> {
 fn unread(checks: &Checks) -> [Found<'_>; 2] {
     let mut found =
         [Kind::LostWrite, Kind::Unseen].map(|kind| Found { kind, occurrences: Vec::new(), checks });
-    let mut lost = LostBatches { history: &checks.history, dropped: BTreeMap::new() };
+    let mut lost = LostBatches { history: &checks.history, dropped: SortedMap::new() };
     for (send, offsets) in acknowledged(checks).filter(|(send, _)| !send.is_deleted) {
         let partition = send.partition;
         let Some(read_to) = checks.client_side.read_to.get(&partition) else { continue };
@@ -240,7 +239,7 @@ impl Sighting<'_> {
 }
 
 fn inconsistent_offsets(checks: &Checks) -> Found<'_> {
-    let mut sightings = BTreeMap::<TopicPartition, Vec<Sighting<'_>>>::new();
+    let mut sightings = SortedMap::<TopicPartition, Vec<Sighting<'_>>>::new();
     for (send, offsets) in acknowledged(checks).filter(|(send, _)| !send.is_deleted) {
         let Some(Reads { numbering, .. }) = checks.consumed.of(send.partition) else { continue };
         if send.batch.is_none() {
@@ -300,7 +299,7 @@ fn inconsistent_offsets(checks: &Checks) -> Found<'_> {
 /// log.
 struct LostBatches<'a> {
     history: &'a History,
-    dropped: BTreeMap<TopicPartition, BTreeSet<(Offset, u32)>>,
+    dropped: SortedMap<TopicPartition, SortedSet<(Offset, u32)>>,
 }
 
 impl LostBatches<'_> {

@@ -37,7 +37,7 @@ use super::memory::reused_offsets::ReusedOffsets;
 use super::memory::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedMap};
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -46,7 +46,6 @@ use kafka::messages::produce::Acks;
 use kafka::partition_map::PartitionMap;
 use records::{AuditResult, CachedView, error_of};
 use removed::Ending;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use unmatched::Unmatched;
 
@@ -71,7 +70,7 @@ pub struct Audit {
     /// still holds a value for the key.
     pub missed_tombstones: Vec<MissedTombstone>,
     /// The readers that have skipped records of each `send()` call with a named record. Empty in a run without a story.
-    pub(crate) skipped_by: BTreeMap<SendId, Vec<String>>,
+    pub(crate) skipped_by: SortedMap<SendId, Vec<String>>,
     /// What has become of the records that a test of a real application has reported.
     ///
     /// Internal: not covered by the compatibility promise.
@@ -108,16 +107,16 @@ impl Audit {
         let mut disks = Disks {
             read: on_disk,
             history,
-            logs: BTreeMap::new(),
-            named: BTreeMap::new(),
-            decided: BTreeMap::new(),
+            logs: SortedMap::new(),
+            named: SortedMap::new(),
+            decided: SortedMap::new(),
         };
         let mut names = Names::default();
         let mut copies = Vec::new();
         let mut named: (Vec<NodeId>, Arc<[Arc<str>]>) = Default::default();
         let mut places = PartitionMap::default();
         let mut unmatched = PartitionMap::default();
-        let mut last: BTreeMap<TopicPartition, Arc<AuditResult>> = BTreeMap::new();
+        let mut last: SortedMap<TopicPartition, Arc<AuditResult>> = SortedMap::new();
         let accounts = ledger.sends().map(|send| {
             let committed_log = history.get(send.partition);
             let found = committed_log.and_then(|committed_log| disks.find(committed_log, send, ledger));
@@ -238,13 +237,13 @@ struct Disks<'a> {
     read: &'a dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
     history: &'a History,
     /// The batches of each replica's log, sorted by offset.
-    logs: BTreeMap<(NodeId, TopicPartition), Vec<BatchInfo>>,
+    logs: SortedMap<(NodeId, TopicPartition), Vec<BatchInfo>>,
     /// An index from a record's value (`RecordName`) to the batches that contain the record and the nodes that store
     /// those batches.
-    named: BTreeMap<TopicPartition, BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>>>,
+    named: SortedMap<TopicPartition, SortedMap<RecordName, Vec<(NodeId, BatchInfo)>>>,
     /// For each transactional batch in the leader's log: the outcome of its transaction, and the short values
     /// (`RecordName`) that identify its records.
-    decided: BTreeMap<TopicPartition, BTreeMap<Offset, (Decided, Vec<RecordName>)>>,
+    decided: SortedMap<TopicPartition, SortedMap<Offset, (Decided, Vec<RecordName>)>>,
 }
 
 impl Disks<'_> {
@@ -319,7 +318,7 @@ impl Disks<'_> {
         }
         let (read, cleanup) = (self.read, self.history.cleanups.get(send.partition));
         let named = self.named.entry(send.partition).or_insert_with(|| {
-            let mut named: BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>> = BTreeMap::new();
+            let mut named: SortedMap<RecordName, Vec<(NodeId, BatchInfo)>> = SortedMap::new();
             for node in committed_log.replicas.iter().map(|seen| seen.node) {
                 for batch in read(node, committed_log.partition) {
                     let held = (node, original(&batch, cleanup));

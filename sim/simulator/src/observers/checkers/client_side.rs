@@ -13,9 +13,10 @@ use super::memory::history::History;
 use super::{Checks, Violation};
 use crate::base::facts::{Handed, LifeEvent};
 use crate::base::nodes::Nodes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A kind of anomaly that Kafka clients can observe, as classified by Jepsen's Kafka tests.
@@ -142,10 +143,10 @@ impl Kind {
 #[derive(Clone, Default, Debug)]
 pub struct ClientSide {
     /// Each consumer's position after its last poll. A seek, an assignment or a rebalance clears it.
-    positions: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
+    positions: Arc<SortedMap<(NodeId, TopicPartition), Offset>>,
     /// The highest position that any consumer has reached in each partition.
     pub read_to: Arc<BTreeMap<TopicPartition, Offset>>,
-    pub found: Arc<BTreeSet<(Kind, TopicPartition, Offset)>>,
+    pub found: Arc<SortedSet<(Kind, TopicPartition, Offset)>>,
 }
 
 impl ClientSide {

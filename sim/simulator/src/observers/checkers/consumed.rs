@@ -9,6 +9,7 @@ use super::memory::history::History;
 use super::numbering::{Number, Numbering, Received};
 use super::spans::Spans;
 use crate::base::nodes::Nodes;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::consumer::record_ranges;
@@ -25,7 +26,7 @@ use std::sync::Arc;
 pub struct Consumed {
     /// The number of records that `poll` returned. A record that was returned several times is counted each time.
     pub records: u64,
-    partitions: Arc<BTreeMap<TopicPartition, Reads>>,
+    partitions: Arc<SortedMap<TopicPartition, Reads>>,
     /// The number of successful offset commits.
     pub commits: u64,
     /// The number of failed offset commits, by Kafka's name of the error.
@@ -44,9 +45,9 @@ pub struct Reads {
     pub once: Spans<Number>,
     /// The records that some reader has received more than once.
     pub again: Spans<Number>,
-    pub by_reader: BTreeMap<Reader, Spans<Number>>,
+    pub by_reader: SortedMap<Reader, Spans<Number>>,
     /// The offset after the highest one that each reader has received from the current topic.
-    read_to: BTreeMap<Reader, Offset>,
+    read_to: SortedMap<Reader, Offset>,
 }
 
 /// A result that a client has given to its application.

@@ -23,14 +23,14 @@ use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
 use kafka::broker::replica::view::Role;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::{ClientError, Delivery, SendId};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::partition_map::PartitionMap;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -173,26 +173,26 @@ pub struct Ledger {
     sends: SharedList<Send>,
     external: external::ExternalSends,
     /// The `send()` calls that have neither been acknowledged nor failed yet.
-    open: Arc<BTreeSet<SendId>>,
+    open: Arc<SortedSet<SendId>>,
     /// For each partition, the longest time that a completed `send()` call waited for its acknowledgement or error. If
     /// a call failed before the producer chose a partition, its wait is stored under the topic.
-    longest: Arc<BTreeMap<TopicPartition, Micros>>,
+    longest: Arc<SortedMap<TopicPartition, Micros>>,
     /// The number of `send()` calls for each topic and first record. A record is identified by its value if that is
     /// short text, and otherwise by its size.
-    alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
+    alike: Arc<SortedMap<(Topic, RecordName), u32>>,
     /// The names of all records of each `send()` call that has several named records.
-    names: Arc<BTreeMap<SendId, Vec<RecordName>>>,
+    names: Arc<SortedMap<SendId, Vec<RecordName>>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
-    under_way: BTreeSet<SendId>,
+    under_way: SortedSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches exactly as the producer sent them. The producer receives no
     /// offset for such a batch, but the checkers can find the batch in the log by its CRC.
     keeps_bytes: BTreeSet<TopicPartition>,
     /// For each partition, a map from the offset and CRC of a batch to the acknowledged `send()` call that produced the
     /// batch.
     by_batch: PartitionMap<SharedList<(Offset, u32, SendId)>>,
-    producers: Arc<BTreeMap<NodeId, ProducerTerms>>,
+    producers: Arc<SortedMap<NodeId, ProducerTerms>>,
     /// The transactions of the run, and the `send()` calls that belong to each.
     pub transactions: Transactions,
     /// Whether the scenario explicitly enables the property `exactly-once-append`. If so, the property is checked for
@@ -611,7 +611,7 @@ impl Ledger {
 
     /// Returns the longest wait for the result of any `send()` call, and that call's partition.
     pub fn longest_wait_of_all(&self, now: Time) -> Option<(TopicPartition, Micros)> {
-        let mut waits = BTreeMap::clone(&self.longest);
+        let mut waits = SortedMap::clone(&self.longest);
         for send in self.open() {
             let longest = waits.entry(send.partition).or_default();
             *longest = send.waited(now).max(*longest);

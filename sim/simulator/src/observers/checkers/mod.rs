@@ -58,6 +58,7 @@ use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
 use consumed::Delivered;
 use from_scratch::full;
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedSet;
 use kafka::command::Delivery;
 use kafka::era::{Era, Release};
 use kafka::group::OFFSETS_TOPIC;
@@ -234,7 +235,7 @@ pub struct Checks {
     exchanges: exchanges::Exchanges,
     owed_responses: Vec<owed_responses::OwedResponse>,
     rebuilds: rebuilds::Rebuilds,
-    found: Arc<BTreeSet<(&'static str, TopicPartition, Offset)>>,
+    found: Arc<SortedSet<(&'static str, TopicPartition, Offset)>>,
     violations: Arc<Vec<Violation>>,
     full: Option<Box<full::Full>>,
 }

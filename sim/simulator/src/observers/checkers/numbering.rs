@@ -12,11 +12,11 @@ use super::memory::shared_index::SharedIndex;
 use super::memory::shared_list::SharedList;
 use super::spans::Spans;
 use crate::base::record_name::RecordName;
+use kafka::collections::SortedMap;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::log::records::LOG_APPEND_TIME;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -31,7 +31,7 @@ const UNIQUE_SIZE: usize = 5;
 
 /// A batch at its place in a log, as the leader appended it.
 #[derive(Clone, Debug)]
-pub(super) struct StoredBatch {
+pub struct StoredBatch {
     pub offsets: Range<Offset>,
     crc: u32,
     /// How many topics with this name had been deleted before the one that has the batch.
@@ -68,13 +68,13 @@ pub struct Numbering {
     /// How many topics with this name have been deleted.
     pub incarnation: u32,
     /// For each batch that has copies, by its first number: the positions of the batch and its copies in `batches`.
-    copies: BTreeMap<Number, Vec<usize>>,
+    copies: SortedMap<Number, Vec<usize>>,
     /// The names of the records that have copies.
-    names: BTreeMap<Number, RecordName>,
+    names: SortedMap<Number, RecordName>,
 }
 
 /// A batch that a consumer has received.
-pub(super) struct Received<'a> {
+pub struct Received<'a> {
     pub partition: TopicPartition,
     pub batch: &'a RecordBatch,
     /// The batch as it was before compaction.
@@ -209,8 +209,8 @@ impl Numbering {
         ledger: &Ledger,
         leader_log: impl FnOnce() -> Vec<RecordBatch>,
     ) {
-        let mut by_crc = BTreeMap::new();
-        let mut by_fingerprint = BTreeMap::new();
+        let mut by_crc = SortedMap::new();
+        let mut by_fingerprint = SortedMap::new();
         for (position, known) in self.batches.iter().enumerate() {
             if known.incarnation == self.incarnation && send_of(known, partition, ledger).is_none() {
                 by_crc.insert(known.crc, position);

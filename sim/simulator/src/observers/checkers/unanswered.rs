@@ -11,12 +11,12 @@
 //! this, the check at the end of the run counts the records in the log that have no known sender. It treats that many
 //! calls as written.
 
+use kafka::collections::SortedMap;
 use kafka::command::SendId;
 use kafka::ids::TopicPartition;
 use kafka::log::batch::RecordSet;
 use kafka::messages::produce::ProduceRequest;
 use kafka::partition_map::PartitionMap;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The `acks=0` batches that were sent and have not been appended yet.
@@ -24,7 +24,7 @@ use std::sync::Arc;
 pub(super) struct Unanswered {
     /// The `acks=0` batches that were sent but not appended yet, by partition and CRC. Each batch is stored as the list
     /// of its `send()` calls. Several batches share a CRC if the same bytes were sent more than once.
-    left: Arc<PartitionMap<BTreeMap<u32, Vec<Vec<SendId>>>>>,
+    left: Arc<PartitionMap<SortedMap<u32, Vec<Vec<SendId>>>>>,
     /// The most recent `acks=0` produce request, with one entry for each partition:
     ///
     /// - The partition.
@@ -54,7 +54,7 @@ impl Unanswered {
             1 => (0, 1),
             many => (*taken, (*taken + records).min(many)),
         };
-        let known = Arc::make_mut(&mut self.left).get_or_insert_with(partition, BTreeMap::new);
+        let known = Arc::make_mut(&mut self.left).get_or_insert_with(partition, SortedMap::new);
         for crc in &crcs[from..to] {
             let batches = known.entry(*crc).or_default();
             match batches.last_mut() {

@@ -21,10 +21,9 @@ use super::memory::transactions::End;
 use super::spans::Spans;
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -71,14 +70,14 @@ struct Progress {
     jumps: Vec<(Range<Offset>, Offset)>,
     /// For a compacted partition: the offset of the last record that the reader received for each key. Keys whose last
     /// received record was a tombstone are omitted.
-    values: BTreeMap<Bytes, Offset>,
+    values: SortedMap<Bytes, Offset>,
     /// For a compacted partition: the highest position that the reader has had after a `poll`.
     polled_to: Offset,
 }
 
 /// How far each reader has read in each partition.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Readers(Arc<BTreeMap<(TopicPartition, Reader), Progress>>);
+pub(super) struct Readers(Arc<SortedMap<(TopicPartition, Reader), Progress>>);
 
 impl Readers {
     /// Forgets a deleted partition, so that its offsets are not compared with those of a new topic with the same name.
@@ -159,8 +158,8 @@ impl Checks {
 
     /// Returns the partition's current readers and their positions. A reader is current if it subscribes to the topic
     /// or is assigned the partition. A group's position is the highest position of any member.
-    fn current_readers(partition: TopicPartition, nodes: &Nodes) -> BTreeMap<Reader, Option<Offset>> {
-        let mut readers = BTreeMap::new();
+    fn current_readers(partition: TopicPartition, nodes: &Nodes) -> SortedMap<Reader, Option<Offset>> {
+        let mut readers = SortedMap::new();
         for (index, slot) in nodes.slots.iter().enumerate() {
             let Process::Consumer(consumer) = &*slot.process else { continue };
             let position = consumer.position(partition);
@@ -180,13 +179,13 @@ impl Checks {
         &self,
         partition: TopicPartition,
         nodes: &Nodes,
-    ) -> BTreeMap<Reader, Vec<(Range<Offset>, Offset)>> {
+    ) -> SortedMap<Reader, Vec<(Range<Offset>, Offset)>> {
         let known = self
             .readers
             .0
             .iter()
             .filter(|((of, _), progress)| *of == partition && !progress.jumps.is_empty());
-        let mut missed: BTreeMap<_, _> =
+        let mut missed: SortedMap<_, _> =
             known.map(|((_, reader), progress)| (reader.clone(), progress.jumps.clone())).collect_map();
         let start = log_start(partition, &self.history);
         for (reader, position) in Checks::current_readers(partition, nodes) {
@@ -202,7 +201,7 @@ impl Checks {
 
     /// Counts the records that retention or DeleteRecords deleted before a reader had read them.
     pub(crate) fn deleted_unread(&self, audit: &Audit, nodes: &Nodes) -> Vec<DeletedUnread> {
-        let mut counts = BTreeMap::<TopicPartition, Vec<_>>::new();
+        let mut counts = SortedMap::<TopicPartition, Vec<_>>::new();
         for partition in self.history.partitions().filter(|of| log_start(*of, &self.history) > Offset::ZERO) {
             for (reader, jumps) in self.missed_offsets(partition, nodes) {
                 let name = reader.name(nodes);

@@ -10,10 +10,10 @@ use super::load::of_machines;
 use super::{Metrics, OF_CONSUMERS, OF_PRODUCERS, Value, of_brokers, of_controllers};
 use crate::base::nodes::{Nodes, Status};
 use crate::engine::load::Usage;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The maximum number of points of a series.
 const POINTS: u64 = 72;
@@ -49,7 +49,7 @@ fn without_attribute(name: &'static str) -> Option<&'static str> {
 pub fn chart_names(has_machines: bool) -> BTreeSet<&'static str> {
     let mut names = [OF_PRODUCERS, OF_CONSUMERS, &of_brokers(true), &of_controllers()].concat();
     names.extend(of_machines().filter(|_| has_machines));
-    names.iter().flat_map(|name| [Some(*name), without_attribute(name)]).flatten().collect_set()
+    names.iter().flat_map(|name| [Some(*name), without_attribute(name)]).flatten().collect_btree_set()
 }
 
 /// A quotient whose numerator and denominator can be summed separately. Its value is a metric, multiplied by 1000.
@@ -112,7 +112,7 @@ pub(crate) struct History {
     pub sampled: Time,
     /// The time of the next sample, or `None` before the scenario's steps begin.
     pub(super) next_sample: Option<Time>,
-    series: BTreeMap<(&'static str, NodeId), Series>,
+    series: SortedMap<(&'static str, NodeId), Series>,
 }
 
 impl History {
@@ -153,7 +153,7 @@ impl Metrics {
                 interval: SHORTEST,
                 sampled: Time::ZERO,
                 next_sample: None,
-                series: BTreeMap::new(),
+                series: SortedMap::new(),
             })
         });
     }

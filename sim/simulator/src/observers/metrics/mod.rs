@@ -22,6 +22,7 @@ use crate::base::facts::{Fact, LifeEvent, MessageEvent};
 use crate::base::nodes::{Nodes, Process};
 use crate::engine::load::Usage;
 use crate::observers::checkers::ledger::Ledger;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::batch::RecordBatch;
@@ -32,7 +33,6 @@ use kafka::note::{ClientNote, Note, ReplicaNote};
 use kafka::time::{Micros, Time};
 use load::of_machines;
 use sampled::Sampled;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
@@ -342,7 +342,7 @@ pub struct Metrics {
     pub story: Story,
     pub isr_changes: IsrChanges,
     /// The load over the whole run of each broker whose hardware `machines` limits.
-    machines: BTreeMap<NodeId, load::Totals>,
+    machines: SortedMap<NodeId, load::Totals>,
     /// The metrics that are recorded over time, if any.
     history: Option<Box<history::History>>,
     next_machine_sample: Option<Time>,

@@ -2,10 +2,9 @@
 
 use super::Context;
 use crate::base::nodes::Process;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
-use std::collections::BTreeSet;
 use std::fmt;
 
 /// How long elections must have been impossible, for the reason to be reported.
@@ -73,7 +72,7 @@ impl fmt::Display for NoElection {
 #[derive(Clone, Default, Debug)]
 pub(super) struct BlockedElections {
     current: Option<(NoElection, Time)>,
-    past: BTreeSet<NoElection>,
+    past: SortedSet<NoElection>,
 }
 
 impl BlockedElections {
@@ -88,7 +87,7 @@ impl BlockedElections {
         self.current.filter(|(_, since)| now.since(*since) >= SHORTEST).map(|(reason, _)| reason)
     }
 
-    pub fn all(&self, now: Time) -> BTreeSet<NoElection> {
+    pub fn all(&self, now: Time) -> SortedSet<NoElection> {
         self.past.iter().copied().chain(self.lasting(now)).collect_set()
     }
 }

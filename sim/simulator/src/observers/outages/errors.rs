@@ -6,6 +6,7 @@
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
 use kafka::coordinator::partition_for;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::group::OFFSETS_TOPIC;
@@ -13,7 +14,6 @@ use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Response};
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -214,7 +214,7 @@ struct Occurrences {
 
 /// The errors that the producers and consumers of a run have received.
 #[derive(Clone, Default, Debug)]
-pub struct ClientErrors(Arc<BTreeMap<ClientError, Occurrences>>);
+pub struct ClientErrors(Arc<SortedMap<ClientError, Occurrences>>);
 
 /// Returns the error in the response of a group coordinator or a transaction coordinator.
 fn coordinator_error(response: &Response) -> Option<KafkaError> {

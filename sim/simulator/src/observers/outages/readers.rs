@@ -11,12 +11,12 @@
 use super::{Context, Partition, Stopwatch};
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::Process;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::partition_map::PartitionMap;
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A partition that no member of a group was reading for some time.
@@ -34,7 +34,7 @@ pub struct Unread {
 
 /// For each group and partition, the members that own the partition and how long no member was reading it.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Readers(Arc<BTreeMap<(Arc<str>, TopicPartition), Reader>>);
+pub(super) struct Readers(Arc<SortedMap<(Arc<str>, TopicPartition), Reader>>);
 
 #[derive(Clone, Default, Debug)]
 struct Reader {

@@ -2,10 +2,9 @@
 
 use crate::base::facts::EventId;
 use crate::observers::trace::names::Names;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::ids::Offset;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
-use std::collections::BTreeMap;
 
 /// A record batch in a replica's log, with the events that added and removed it.
 #[derive(Clone, Debug)]
@@ -71,7 +70,7 @@ impl Log {
             && (self.there.is_empty() || is_unchanged(0) && is_unchanged(self.there.len() - 1));
         // A segment that is missing after a restart raises the log start offset too, but was not deleted on purpose.
         let deleted = if before.0 == incarnation { log.start_offset() } else { start_before };
-        let mut kept = BTreeMap::new();
+        let mut kept = SortedMap::new();
         for place in if has_only_grown { Vec::new() } else { std::mem::take(&mut self.there) } {
             let old = self.cells[place].batch;
             match log.batches_from(old.base_offset).first() {

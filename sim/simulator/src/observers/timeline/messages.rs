@@ -7,12 +7,13 @@
 use super::TimelineContext;
 use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::message_lines;
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The delivery state of a message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -59,8 +60,8 @@ pub struct Messages {
     /// The texts that describe the recorded messages. Each distinct text is stored once, and messages refer to it by
     /// index.
     pub words: Vec<String>,
-    places: BTreeMap<String, usize>,
-    under_way: BTreeMap<Route, VecDeque<usize>>,
+    places: SortedMap<String, usize>,
+    under_way: SortedMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
     /// Whether a message has been held since the timeline last read which links hold messages.
     pub(super) has_new_hold: bool,

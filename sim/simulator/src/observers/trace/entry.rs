@@ -7,10 +7,10 @@ use super::lines::Of;
 use super::repeats::RepeatSummary;
 use super::{MERGE_WINDOW, Zoom};
 use crate::base::facts::EventId;
+use kafka::collections::SortedSet;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::note::Decided;
 use kafka::time::Time;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The kind of text that a scenario's author adds to the story.
@@ -190,6 +190,6 @@ impl Line {
 }
 
 fn unique(items: &[String]) -> Vec<&str> {
-    let mut known = BTreeSet::new();
+    let mut known = SortedSet::new();
     items.iter().map(String::as_str).filter(|item| known.insert(*item)).collect()
 }

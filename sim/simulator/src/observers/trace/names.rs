@@ -9,13 +9,13 @@
 
 use crate::base::record_name;
 use crate::observers::checkers::ledger::{Ledger, Outcome};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::consumer::work::RecordRange;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::log::records::{ControlRecord, Record};
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The names of the records in a batch.
@@ -34,16 +34,16 @@ type GroupOffset = (Arc<str>, TopicPartition, Offset);
 /// records each consumer group has processed.
 #[derive(Clone, Default, Debug)]
 pub struct Names {
-    batches: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
+    batches: Arc<SortedMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The batches that compaction has rewritten, with the names of their remaining records.
-    rewritten: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
+    rewritten: Arc<SortedMap<(TopicPartition, Offset, u32), BatchName>>,
     /// The name of the tombstone that a leader has most recently appended at each offset.
-    tombstones: Arc<BTreeMap<(TopicPartition, Offset), Arc<str>>>,
+    tombstones: Arc<SortedMap<(TopicPartition, Offset), Arc<str>>>,
     /// The name of the record that `poll` has most recently returned to each group at each offset. After a data loss,
     /// several records have had the same offset.
-    polled: Arc<BTreeMap<GroupOffset, Arc<str>>>,
+    polled: Arc<SortedMap<GroupOffset, Arc<str>>>,
     /// The records that each group has processed, as pairs of group id and record name.
-    done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
+    done: Arc<SortedSet<(Arc<str>, Arc<str>)>>,
     /// The names of the records that a consumer application has just processed, and that its consumer group had already
     /// processed before.
     done_again: Vec<Arc<str>>,

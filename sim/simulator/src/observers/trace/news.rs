@@ -1,10 +1,11 @@
 //! Tracks leaders, committed offsets and group members that were already reported, so that the story can leave out
 //! repetitions. Tracking includes cluster startup, which is not printed.
 
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::partition_map::PartitionMap;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most member ids whose `client.id` is stored. The story shows any others as they are.
@@ -20,19 +21,19 @@ type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 #[derive(Clone, Default, Debug)]
 pub struct News {
     /// The partition leaders that controllers most recently sent to each broker, by API and broker.
-    leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<SentLeader>>,
+    leaders: SortedMap<(ApiKey, BrokerId), PartitionMap<SentLeader>>,
     /// The last committed offsets, by group id.
-    committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
+    committed: SortedMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
     /// The partitions from which each group has received records.
-    read: BTreeSet<(Arc<str>, TopicPartition)>,
+    read: SortedSet<(Arc<str>, TopicPartition)>,
     /// Maps each group member id to the incarnation of the consumer process that joined under that id. Each restart of
     /// a process is a new incarnation.
-    incarnations: BTreeMap<Arc<str>, u32>,
+    incarnations: SortedMap<Arc<str>, u32>,
     /// The `client.id` of each member of a consumer group, by member id.
     clients: BTreeMap<Arc<str>, Arc<str>>,
     /// The KRaft partitions that are recovering from an unclean election, each with the elected leader and the offset
     /// of the election in the metadata log.
-    unclean: BTreeMap<TopicPartition, (BrokerId, Offset)>,
+    unclean: SortedMap<TopicPartition, (BrokerId, Offset)>,
     /// What the latest disk fault did to the stored data.
     pub(super) damage: Damage,
 }

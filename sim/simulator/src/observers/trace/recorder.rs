@@ -35,13 +35,14 @@ use crate::base::facts::{EventId, Fact, LifeEvent, Wait};
 use crate::base::nodes::Nodes;
 use crate::engine::net::Network;
 use crate::observers::checkers::ledger::Ledger;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::node::ExitReason;
 use kafka::note::{ClientNote, ControllerNote, Decided, GroupNote, Note, QuorumNote, ReplicaNote};
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Collects the entries of the story, in the order in which they happen.
@@ -69,7 +70,7 @@ pub struct Recorder {
     controller: Option<BrokerId>,
     waits: Waits,
     timer_moves: PendingMoves,
-    refused: BTreeMap<Arc<str>, String>,
+    refused: SortedMap<Arc<str>, String>,
     live: Option<Box<live::Live>>,
     presentation: Presentation,
 }

@@ -14,10 +14,10 @@
 
 use super::entry::Line;
 use super::fact::{Fact, MessageEvent};
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::note::{BrokerNote, ControllerNote, Note, ReplicaNote};
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -171,8 +171,8 @@ impl<T: PartialEq + Clone + Display> Few<T> {
 /// Tracks the repeated lines in the story.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Repeats {
-    ongoing_by_key: BTreeMap<OngoingKey, Ongoing>,
-    printed: BTreeMap<Kind, Printed>,
+    ongoing_by_key: SortedMap<OngoingKey, Ongoing>,
+    printed: SortedMap<Kind, Printed>,
     others: Vec<RepeatSummary>,
     step: u32,
     kept: usize,

@@ -3,10 +3,10 @@
 use super::names::Names;
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
+use kafka::collections::map::Entry;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 /// When a replica's log is printed, at most this many batches from the end of the log are shown.
@@ -32,9 +32,9 @@ struct Last {
 /// The last known state of each partition replica. It lets the story show the replicas of brokers that are down.
 #[derive(Clone, Default, Debug)]
 pub struct Replicas {
-    last: Arc<BTreeMap<(NodeId, TopicPartition), Last>>,
+    last: Arc<SortedMap<(NodeId, TopicPartition), Last>>,
     /// The offset of the batch that fails its CRC check, for each replica that has one.
-    damaged: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
+    damaged: Arc<SortedMap<(NodeId, TopicPartition), Offset>>,
 }
 
 impl Replicas {

@@ -11,6 +11,7 @@ use crate::base::nodes::{Process, Status};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::client::{Obstacle, ToolTarget};
+use kafka::collections::SortedMap;
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
@@ -21,7 +22,6 @@ use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::TransactionState;
-use std::collections::BTreeMap;
 
 /// A printed stall that returns within this time is not printed again.
 const MEMORY: Micros = Micros(30_000_000);
@@ -74,7 +74,7 @@ struct Seen {
 
 /// Tracks the stalls of all clients.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Stalls(BTreeMap<(NodeId, Need, Option<TopicPartition>), Seen>);
+pub(super) struct Stalls(SortedMap<(NodeId, Need, Option<TopicPartition>), Seen>);
 
 impl Stalls {
     /// Checks one client, and returns the stalls to print now. `is_explained` says that a line already explains a

@@ -16,11 +16,11 @@ use super::recorder::Recorder;
 use super::replicas::LAST_STABLE;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::audit::Audit;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::note::Decided;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 /// The inputs for printing the story.
@@ -166,7 +166,7 @@ struct Shown {
     tables: BTreeSet<usize>,
     /// The counts for the "… and N more partitions" lines, which cut short a long series of tables of replica state.
     /// Maps the index of the last printed table in a series to the number of tables omitted after it.
-    more: BTreeMap<usize, usize>,
+    more: SortedMap<usize, usize>,
 }
 
 impl Shown {
@@ -186,7 +186,7 @@ impl Shown {
             _ => true,
         });
         let entries: Vec<(usize, &Entry)> = entries.collect();
-        let mut shown = Shown { many, tables: BTreeSet::new(), more: BTreeMap::new() };
+        let mut shown = Shown { many, tables: BTreeSet::new(), more: SortedMap::new() };
         for together in entries.chunk_by(|(_, one), (_, next)| is_table(one) && is_table(next)) {
             let tables = together.iter().filter_map(|(place, entry)| match entry {
                 Entry::Table { rows, .. } => Some((*place, rows)),

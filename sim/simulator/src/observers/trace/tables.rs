@@ -2,9 +2,9 @@
 //! changes that are close in time share one table.
 
 use super::MERGE_WINDOW;
+use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
-use std::collections::BTreeMap;
 
 /// The rows of the table that shows a partition's replicas: the broker, role, leader epoch and log of each replica.
 pub type Rows = Vec<[String; 4]>;
@@ -17,8 +17,8 @@ pub(super) struct Tables {
     /// The tables that wait to be printed, in the order in which they were requested. Each table shows the replicas of
     /// one partition.
     waiting: Vec<(TopicPartition, Rows)>,
-    places: BTreeMap<TopicPartition, usize>,
-    printed: BTreeMap<TopicPartition, Rows>,
+    places: SortedMap<TopicPartition, usize>,
+    printed: SortedMap<TopicPartition, Rows>,
 }
 
 impl Tables {

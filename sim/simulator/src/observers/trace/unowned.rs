@@ -8,17 +8,17 @@ use super::layout::few;
 use crate::base::facts::Wait;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Status};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::consumer::member::Member;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{NodeId, Topic, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Finds partitions that a stable consumer group subscribes to but has assigned to none of its members. Returns one
 /// explanation (`Wait`) for each affected group and topic. The story attributes the explanation to the first member
 /// that subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
-    let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
+    let mut groups: SortedMap<&str, Vec<(NodeId, &Member)>> = SortedMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
         if let Some(member) = member_on(node, nodes).filter(|_| nodes.slot(node).status == Status::Up) {
             groups.entry(member.membership.group()).or_default().push((node, member));
@@ -29,7 +29,7 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
         let settled = || members.iter().filter(|(_, member)| member.membership.is_settled());
         let Some(group) = settled().find_map(|(_, member)| stable_group(member, nodes)) else { continue };
         let assigned: BTreeSet<TopicPartition> =
-            group.members().flat_map(|member| group.partitions_of(member.id)).collect_set();
+            group.members().flat_map(|member| group.partitions_of(member.id)).collect_btree_set();
         let has_restarted = settled().any(|(node, member)| {
             member.membership.instance().is_some() && group.consumer.is_none() && nodes.slot(*node).life > 1
         });
@@ -37,7 +37,7 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
             true => "; a static member that restarts keeps its old assignment (see the rule `static-rejoin`)",
             false => "",
         };
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (node, member) in settled() {
             for topic in member.membership.topics().iter().copied().filter(|topic| seen.insert(*topic)) {
                 let partitions = (0..).map(|partition| TopicPartition { topic, partition });

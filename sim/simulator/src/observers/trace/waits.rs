@@ -19,13 +19,13 @@ use crate::base::nodes::{Nodes, Process, Status};
 use crate::engine::net::Network;
 use crate::observers::checkers::excuse::known_brokers;
 use kafka::client::Awaited;
+use kafka::collections::SortedMap;
 use kafka::consumer::member::Member;
 use kafka::group::metadata::DelayedJoin;
 use kafka::group::{OFFSETS_TOPIC, partition_for};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::BTreeMap;
 
 /// A client's wait is printed only if it lasts at least this long.
 pub(super) const LONG: Micros = Micros(3_000_000);
@@ -38,10 +38,10 @@ const PERIOD: Micros = Micros(1_000_000);
 #[derive(Clone, Default, Debug)]
 pub(super) struct Waits {
     due: Time,
-    since: BTreeMap<(NodeId, Awaited), Since>,
+    since: SortedMap<(NodeId, Awaited), Since>,
     /// Tracks how long a consumer group has left partitions of a subscribed topic unassigned. The key is the first
     /// group member that subscribes to the topic, and the topic.
-    unowned: BTreeMap<(NodeId, Topic), Since>,
+    unowned: SortedMap<(NodeId, Topic), Since>,
     stalls: Stalls,
     /// Tracks how long the metadata quorum has had no majority.
     without_majority: Option<Since>,

@@ -10,13 +10,13 @@ use crate::scenarios::names::{Client, ClientKind, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::words::{Setting, Table};
+use kafka::collections::SortedMap;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::log::batch::MessageFormat;
 use kafka::messages::ApiKey;
 use kafka::metadata::version::MetadataVersion;
-use std::collections::BTreeMap;
 
 /// The settings that identify a node, its data or its place. A restart cannot change them.
 const IDENTITY: [&str; 9] = [
@@ -94,7 +94,7 @@ struct Deployment {
 
 /// The nodes that steps have changed so far, by name.
 #[derive(Clone, Default)]
-pub struct Deployments(BTreeMap<String, Deployment>);
+pub struct Deployments(SortedMap<String, Deployment>);
 
 /// Returns the settings of a client.
 pub fn client_settings(client: &Client) -> Vec<(String, String)> {

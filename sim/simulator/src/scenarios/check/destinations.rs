@@ -61,6 +61,6 @@ impl ValidScenario {
                     topic = to.topic
                 )
             })
-            .collect_set()
+            .collect_btree_set()
     }
 }

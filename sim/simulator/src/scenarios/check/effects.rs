@@ -88,7 +88,8 @@ impl<'a> EffectContext<'a> {
         let mut steps = Vec::new();
         collect(&scenario.steps, &Path::default().key("steps"), &mut steps);
         let of_entries = names.clients.iter().filter(|client| client.spec.subscribe.is_some());
-        let mut subscribers: BTreeSet<&str> = of_entries.map(|client| client.name.as_str()).collect_set();
+        let mut subscribers: BTreeSet<&str> =
+            of_entries.map(|client| client.name.as_str()).collect_btree_set();
         for (step, _) in &steps {
             match step.bare() {
                 Step::Subscribe(subscribe) => subscribers.extend(subscribe.by.0.iter().map(String::as_str)),
@@ -174,7 +175,7 @@ fn check_result_names(whole: &EffectContext<'_>) -> Result<(), Found> {
         Step::Produce(produce) => produce.key.as_deref(),
         _ => None,
     });
-    let known: BTreeSet<&str> = keys.chain(whole.names.values.iter().map(String::as_str)).collect_set();
+    let known: BTreeSet<&str> = keys.chain(whole.names.values.iter().map(String::as_str)).collect_btree_set();
     for (step, path) in &whole.steps {
         let mut conditions: Vec<&Condition> = step.conditions().iter().collect();
         while let Some(condition) = conditions.pop() {

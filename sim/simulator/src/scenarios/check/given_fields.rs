@@ -62,7 +62,7 @@ impl Entry for Machines {
     const NEEDS: &str = "this setting describes the machine of a broker, as in broker-0.cores=2";
 
     fn candidates(names: &Names) -> BTreeSet<String> {
-        names.all_brokers().map(|broker| broker.name.clone()).collect_set()
+        names.all_brokers().map(|broker| broker.name.clone()).collect_btree_set()
     }
 
     fn nodes(&self, names: &Names) -> Option<BTreeSet<String>> {
@@ -98,11 +98,11 @@ impl Entry for Application {
 
     fn candidates(names: &Names) -> BTreeSet<String> {
         let members = names.clients.iter().filter(|client| client.spec.settings.get("group.id").is_some());
-        members.map(|client| client.name.clone()).collect_set()
+        members.map(|client| client.name.clone()).collect_btree_set()
     }
 
     fn nodes(&self, _: &Names) -> Option<BTreeSet<String>> {
-        Some(self.by.0.iter().cloned().collect_set())
+        Some(self.by.0.iter().cloned().collect_btree_set())
     }
 
     fn field(scenario: &mut Scenario) -> (&mut Vec<Self>, &mut [Step]) {

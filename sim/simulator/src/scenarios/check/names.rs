@@ -17,6 +17,7 @@ use crate::scenarios::run::record_styles::is_generated_key;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{AcksWord, Step};
 use crate::scenarios::words::{Setting, Table};
+use kafka::collections::SortedMap;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
@@ -129,7 +130,7 @@ pub struct Names {
     /// The values of `num.partitions` and `default.replication.factor`, if `cluster.settings` has them.
     pub(in crate::scenarios) topic_defaults: (Option<i32>, Option<i16>),
     /// The partition count and replication factor that `cluster.settings` has for each internal topic.
-    pub(in crate::scenarios) internal_defaults: BTreeMap<&'static str, (Option<i32>, Option<i16>)>,
+    pub(in crate::scenarios) internal_defaults: SortedMap<&'static str, (Option<i32>, Option<i16>)>,
     /// Whether any run of the scenario uses KRaft. Error messages suggest controller names only in that case.
     pub(in crate::scenarios) has_quorum: bool,
     /// Whether real clients can connect, so that any group id and any `transactional.id` can come into use.

@@ -14,7 +14,7 @@ use crate::scenarios::run::internal_topics;
 use crate::scenarios::run::plan::formatted_features;
 use crate::scenarios::syntax::slips::MACHINES;
 use crate::scenarios::words::Setting;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::config::{ConfigKind, LogDirsConfig, ThreadConfig, ThrottleSide, is_passed_on};
 use kafka::era::Era;
 use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
@@ -179,7 +179,7 @@ impl ValidScenario {
             return Vec::new();
         }
         let of_clients = self.names.clients.iter().flat_map(|client| client.spec.settings.names());
-        let given: BTreeSet<&str> = scenario.cluster.settings.names().chain(of_clients).collect_set();
+        let given: BTreeSet<&str> = scenario.cluster.settings.names().chain(of_clients).collect_btree_set();
         let unused =
             given.into_iter().filter(|name| name.starts_with("group.consumer.") || OTHERS.contains(name));
         unused.map(|name| format!("{name} has no effect: no broker starts as Kafka 4.0 or later")).collect()
@@ -192,7 +192,7 @@ impl ValidScenario {
         });
         let others = self.names.clients.iter().filter(|client| !shared.contains(&client.name));
         let mut unused =
-            BTreeSet::from_iter(others.flat_map(|client| client.spec.settings.names()).filter(is_own));
+            SortedSet::from_iter(others.flat_map(|client| client.spec.settings.names()).filter(is_own));
         unused.retain(|name| {
             self.names
                 .clients

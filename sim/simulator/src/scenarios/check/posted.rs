@@ -65,7 +65,7 @@ pub(in crate::scenarios) fn read(
         let mut scenario = Scenario { steps: steps.to_vec(), ..scenario.clone() };
         scenario.cluster.topics = topics(metadata);
         let all = scenario.cluster.topics.0.iter();
-        names.topics = all.map(|(topic, spec)| (topic.clone(), spec.partition_count())).collect_map();
+        names.topics = all.map(|(topic, spec)| (topic.clone(), spec.partition_count())).collect_btree_map();
         names.deleted = BTreeSet::new();
         let unused = check(&mut scenario, era, names.clone())?;
         Ok(Posted { steps: scenario.steps, unused })

@@ -7,12 +7,12 @@ use crate::scenarios::cluster::Cluster;
 use crate::scenarios::names::{Client, Names};
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::plan::plan;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::config::{ClientCertificates, SecurityConfig, USER_SETTING};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::security::{ANONYMOUS, Mechanism, WILDCARD};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const AUTHORIZER: &str = "authorizer.class.name";
@@ -45,7 +45,7 @@ impl Names {
             .iter()
             .filter_map(Client::user)
             .chain(self.later_users.iter().map(String::as_str))
-            .collect_set()
+            .collect_btree_set()
     }
 }
 
@@ -72,7 +72,7 @@ pub(in crate::scenarios) fn has_authorizer(nodes: &Nodes) -> bool {
 
 impl ValidScenario {
     /// Returns the settings for SASL, TLS and ACLs with which each broker starts.
-    pub fn security_of_brokers(&self, era: &Era) -> BTreeMap<BrokerId, SecurityConfig> {
+    pub fn security_of_brokers(&self, era: &Era) -> SortedMap<BrokerId, SecurityConfig> {
         let of_broker = |kind: NodeKind| match kind {
             NodeKind::Broker(config) | NodeKind::Combined(config) => Some((config.id, config.security)),
             _ => None,
@@ -113,7 +113,7 @@ impl ValidScenario {
     /// The command of the server logs in as `first`.
     pub fn warnings_for_listener(
         &self,
-        brokers: &BTreeMap<BrokerId, SecurityConfig>,
+        brokers: &SortedMap<BrokerId, SecurityConfig>,
         (users, first): (&BTreeSet<Arc<str>>, Option<&str>),
         has_tls: bool,
     ) -> Vec<String> {

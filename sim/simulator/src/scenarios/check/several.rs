@@ -32,7 +32,7 @@ impl Names {
             return Ok(brokers);
         }
         let problem = Problem::new(format!("no broker is in rack `{rack}`"));
-        let known: BTreeSet<&str> = self.racks.iter().map(|(_, rack)| rack.as_str()).collect_set();
+        let known: BTreeSet<&str> = self.racks.iter().map(|(_, rack)| rack.as_str()).collect_btree_set();
         Err(match known.is_empty() {
             true => problem.help("set `broker.rack` for each broker in `cluster.brokers`"),
             false => problem.near_or_list(rack, known),

@@ -27,7 +27,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Positions, Source};
 use crate::scenarios::step::Step;
 use crate::scenarios::syntax::parsed::Parsed;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
 use kafka::log::log_manager::METADATA_TOPIC;
@@ -352,7 +352,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
     }
     for (era, verdict) in &scenario.verdicts.0 {
         let path = root.key("verdicts").key(era);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (index, name) in verdict.violates.iter().enumerate() {
             property(name, path.key("violates").index(index))?;
             if !seen.insert(name) {
@@ -360,7 +360,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
                 return Err((path.key("violates").index(index), problem));
             }
         }
-        let mut lost = BTreeSet::new();
+        let mut lost = SortedSet::new();
         for (index, value) in verdict.loses.iter().enumerate() {
             let path = path.key("loses").index(index);
             let batches = Batches::parse(value);

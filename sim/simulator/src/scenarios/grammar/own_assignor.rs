@@ -32,7 +32,7 @@ impl OwnAssignor {
             OwnAssignor::Fixed(table) => {
                 let of = |many: &Many<Partition>| many.0.iter().map(|partition| partition.0).collect();
                 let fixed = table.0.iter().map(|(name, many)| (Arc::from(name.as_str()), of(many)));
-                ("fixed", CustomAssignment::Fixed(fixed.collect_map()))
+                ("fixed", CustomAssignment::Fixed(fixed.collect_btree_map()))
             }
         };
         Assignor::Custom(CustomAssignor { name: name.into(), deals })

@@ -6,12 +6,12 @@
 
 use crate::scenarios::limits::LONGEST_JUMP;
 use crate::scenarios::syntax::strict::any_case;
+use kafka::collections::SortedSet;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor, value};
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -447,7 +447,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Table<T> {
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Table<T>, A::Error> {
                 let mut table = Table::default();
-                let mut names = BTreeSet::new();
+                let mut names = SortedSet::new();
                 while let Some(name) = map.next_key::<String>()? {
                     if !names.insert(name.clone()) {
                         return Err(A::Error::custom(format!("`{name}` appears twice in the same map")));

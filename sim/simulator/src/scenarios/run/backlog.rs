@@ -19,7 +19,7 @@ impl<'a> ClusterView<'a> {
     pub fn partitions_of(self, group: &Group) -> impl Iterator<Item = TopicPartition> {
         let subscribed = self.group_view(&group.name).map(|(_, group)| group.subscribed());
         let committed = group.offsets.keys().map(|of| of.topic);
-        let topics: BTreeSet<Topic> = committed.chain(subscribed.into_iter().flatten()).collect_set();
+        let topics: BTreeSet<Topic> = committed.chain(subscribed.into_iter().flatten()).collect_btree_set();
         topics.into_iter().flat_map(move |topic| {
             let all = (0..i32::MAX).map(move |partition| TopicPartition { topic, partition });
             all.take_while(move |of| !self.assigned(*of).is_empty())

@@ -153,14 +153,14 @@ pub fn create_topic(name: &str, spec: &TopicSpec) -> NodeCommand {
                     let replicas = replicas.iter().map(|id| BrokerId(*id)).collect();
                     (number, ReplicaAssignment { replicas, ..ReplicaAssignment::default() })
                 })
-                .collect_map(),
+                .collect_btree_map(),
         ),
         None => Placement::Counted {
             partitions: spec.partitions.unwrap_or(1),
             replication_factor: spec.replication_factor.unwrap_or(1),
         },
     };
-    let settings = pairs(&spec.settings).into_iter().collect_map();
+    let settings = pairs(&spec.settings).into_iter().collect_btree_map();
     NodeCommand::CreateTopic { topic: Topic::new(name), placement, settings }
 }
 

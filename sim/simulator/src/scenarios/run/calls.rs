@@ -1,8 +1,8 @@
 //! Tracks the calls that applications make on transactional producers, and the result of each call.
 
+use kafka::collections::SortedMap;
 use kafka::command::{ClientError, TransactionCall};
 use kafka::ids::NodeId;
-use std::collections::BTreeMap;
 
 /// The result of a call on a transactional producer: `None` while it is pending, then success or an exception.
 pub type Outcome = Option<Result<(), ClientError>>;
@@ -11,7 +11,7 @@ pub type Outcome = Option<Result<(), ClientError>>;
 #[derive(Clone, Default, Debug)]
 pub struct Calls {
     count: u64,
-    last: BTreeMap<(NodeId, TransactionCall), (u64, Outcome)>,
+    last: SortedMap<(NodeId, TransactionCall), (u64, Outcome)>,
 }
 
 impl Calls {

@@ -27,12 +27,13 @@ use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::verbs::time::PATIENCE;
 use crate::simulation::World;
+use kafka::collections::SortedMap;
 use kafka::command::OperatorError;
 use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// Selects when a simulation run saves snapshots of its state ([`Fork`]). The run can later be resumed from any of
 /// these snapshots.
@@ -60,7 +61,7 @@ pub struct Fork {
     applications: Applications,
     deployments: super::Deployments,
     message_rules: Vec<(Option<String>, MessageRuleId)>,
-    operator_results: BTreeMap<NodeId, Result<(), OperatorError>>,
+    operator_results: SortedMap<NodeId, Result<(), OperatorError>>,
     listed: Vec<OngoingReassignment>,
     orders: VecDeque<(NodeId, Order)>,
     triggers: Triggers,

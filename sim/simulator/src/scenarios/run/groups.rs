@@ -15,6 +15,7 @@ use crate::scenarios::groups::{CommittedIs, GroupIs, OwnsIs, ResultsAre, process
 use crate::scenarios::source::Path;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::words::Partition;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand, StartAt};
 use kafka::consumer::application::{ApplicationBehaviour, Processing};
 use kafka::era::Era;
@@ -22,7 +23,7 @@ use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The state of the consumer applications in groups, as scenario steps have set it: subscriptions, paused partitions,
@@ -30,30 +31,30 @@ use std::sync::Arc;
 #[derive(Clone, Default, Debug)]
 pub struct Applications {
     /// The behaviour that each consumer's application was last given.
-    behaviours: BTreeMap<NodeId, Arc<ApplicationBehaviour>>,
+    behaviours: SortedMap<NodeId, Arc<ApplicationBehaviour>>,
     /// The subscription of each consumer.
-    pub subscribed: BTreeMap<NodeId, MemberCommand>,
+    pub subscribed: SortedMap<NodeId, MemberCommand>,
     /// The subscription of each share consumer.
-    pub(in crate::scenarios) shared: BTreeMap<NodeId, kafka::share::ShareCommand>,
+    pub(in crate::scenarios) shared: SortedMap<NodeId, kafka::share::ShareCommand>,
     /// For each consumer with a `group.id` that uses manual assignment (`assign()`): its partitions, and the position
     /// at which it starts to read each one.
-    assigned: BTreeMap<NodeId, Vec<(TopicPartition, StartAt)>>,
+    assigned: SortedMap<NodeId, Vec<(TopicPartition, StartAt)>>,
     /// The consumers whose applications have stopped polling.
     pub away: BTreeSet<NodeId>,
     /// The partitions that each consumer's application has paused with `pause()`. A consumer's entries are removed when
     /// its process restarts.
-    pub paused: BTreeSet<(NodeId, TopicPartition)>,
+    pub paused: SortedSet<(NodeId, TopicPartition)>,
     /// The simulated consume-transform-produce applications that the scenario's `transform` steps have set up.
     pub transforms: Vec<Transform>,
     /// The group metadata from each consumer's most recent join. `groupMetadata()` still returns it after the member is
     /// removed from the group.
-    pub joined: BTreeMap<NodeId, ConsumerGroupMetadata>,
+    pub joined: SortedMap<NodeId, ConsumerGroupMetadata>,
     /// The transactional ids that the admin tool returned when a scenario step last listed the transactions.
     pub listed: Vec<TransactionListing>,
     /// The producers whose current process has resumed a prepared transaction.
     pub resumed: BTreeSet<NodeId>,
     /// For each transactional id: the producer id and epoch of its prepared transaction, and its number in the ledger.
-    pub prepared: BTreeMap<Arc<str>, ((i64, i16), usize)>,
+    pub prepared: SortedMap<Arc<str>, ((i64, i16), usize)>,
 }
 
 impl Applications {

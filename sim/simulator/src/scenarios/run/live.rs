@@ -434,7 +434,8 @@ impl<'a> Runner<'a> {
 
     fn accept(&mut self, id: u64, posted: &Steps, parse_list: ParseList) -> Result<List, Problem> {
         let names = self.extended_names.as_mut().expect("a live run has its own names");
-        names.message_rules = self.message_rules.iter().filter_map(|(name, _)| name.clone()).collect_set();
+        names.message_rules =
+            self.message_rules.iter().filter_map(|(name, _)| name.clone()).collect_btree_set();
         names.has_service = true;
         let metadata = self.world.nodes.control_plane();
         let posted::Posted { steps, unused } =

@@ -87,6 +87,7 @@ use crate::scenarios::step::{Kind, Step, When};
 use crate::scenarios::validate::ValidScenario;
 use crate::simulation::{RunOptions, World};
 use groups::Applications;
+use kafka::collections::SortedMap;
 use kafka::command::{Delivery, OperatorError};
 use kafka::era::Era;
 use kafka::ids::NodeId;
@@ -95,7 +96,7 @@ use kafka::time::Time;
 use operate::Order;
 use quiet::Fingerprint;
 use sends::{SendResult, Sends};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use traffic::Traffic;
 use triggers::{Trigger, Triggers};
 use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
@@ -130,7 +131,7 @@ pub struct Runner<'a> {
     pub initial_spec: Option<WorldSpec>,
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
     /// The results of admin commands that their steps have not taken yet, by operator.
-    operator_results: BTreeMap<NodeId, Result<(), OperatorError>>,
+    operator_results: SortedMap<NodeId, Result<(), OperatorError>>,
     /// The ongoing partition reassignments, as the admin tool most recently listed them.
     pub listed: Vec<OngoingReassignment>,
     /// The admin commands that have not completed yet, each with its operator.
@@ -215,7 +216,7 @@ impl<'a> Runner<'a> {
             deployments: Deployments::default(),
             initial_spec: None,
             message_rules: Vec::new(),
-            operator_results: BTreeMap::new(),
+            operator_results: SortedMap::new(),
             stages: Vec::new(),
             listed: Vec::new(),
             orders: VecDeque::new(),

@@ -8,9 +8,9 @@ use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use crate::simulation::figures::{Experience, Figures};
+use kafka::collections::SortedSet;
 use kafka::messages::Request;
 use kafka::messages::produce::Acks;
-use std::collections::BTreeSet;
 
 impl Runner<'_> {
     /// Returns the records that scenario steps were due to send, but that were never passed to a producer.
@@ -91,7 +91,7 @@ impl Runner<'_> {
         }
         // Remove duplicates from the list of lost records. A consume-transform-produce application sends an output
         // record again after an abort, so the same record can be lost more than once.
-        let mut named = BTreeSet::new();
+        let mut named = SortedSet::new();
         verdict.loses.retain(|name| named.insert(name.clone()));
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));

@@ -88,7 +88,7 @@ impl OwnApplications {
 
     /// Removes the `application` steps that refer to records of `produce` steps that are not kept.
     fn forget_unsent_records(&mut self) {
-        let sent: BTreeSet<String> = self.steps.iter().flat_map(values).cloned().collect_set();
+        let sent: BTreeSet<String> = self.steps.iter().flat_map(values).cloned().collect_btree_set();
         let is_unsent =
             |it: &Application| it.throws_on.iter().flat_map(|all| &all.0).any(|it| !sent.contains(it));
         let in_steps =

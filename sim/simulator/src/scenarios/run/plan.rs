@@ -49,7 +49,7 @@ pub(in crate::scenarios) fn formatted_features(scenario: &Scenario) -> features:
     let level = |(name, Setting(level)): &(String, Setting)| {
         Some((name.as_str().into(), features::parse(name, level)?))
     };
-    scenario.cluster.features.0.iter().filter_map(level).collect_map()
+    scenario.cluster.features.0.iter().filter_map(level).collect_btree_map()
 }
 
 /// Builds the specification of a scenario's simulated cluster for the given Kafka release (`era`).

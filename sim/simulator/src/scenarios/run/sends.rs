@@ -13,13 +13,13 @@ use crate::observers::checkers::audit::NeverSent;
 use crate::observers::checkers::ledger::{Ledger, Outcome};
 use crate::simulation::World;
 use bytes::Bytes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId};
 use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::{Time, Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome of sending a record whose value the scenario file gives, as the producer's application sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,20 +62,20 @@ pub struct Sends {
     sent: u64,
     /// The sent records whose values are written in the scenario file, grouped by the command that passed them to a
     /// producer. Records that are resent move to the entry of the new command.
-    named: BTreeMap<SendId, Named>,
+    named: SortedMap<SendId, Named>,
     /// Maps each record value that is written in the scenario file to the id of the latest command that sent the
     /// record.
-    by_name: BTreeMap<String, SendId>,
-    read: BTreeSet<(String, NodeId)>,
+    by_name: SortedMap<String, SendId>,
+    read: SortedSet<(String, NodeId)>,
     /// The key of each consumed record (or its value, if it has no key), by partition and offset. Used to identify a
     /// record when counting how many times it was processed.
-    keys: BTreeMap<(TopicPartition, Offset), String>,
+    keys: SortedMap<(TopicPartition, Offset), String>,
     /// The number of times that each application has processed each record.
-    done: BTreeMap<(String, NodeId), usize>,
-    batches: BTreeMap<String, Vec<String>>,
+    done: SortedMap<(String, NodeId), usize>,
+    batches: SortedMap<String, Vec<String>>,
     filler: u64,
     /// The number of records with simulator-generated values that scenario steps have passed to each producer.
-    fillers: BTreeMap<NodeId, u64>,
+    fillers: SortedMap<NodeId, u64>,
     /// The latest transactional calls, such as `commitTransaction`, that applications made on each producer, with their
     /// results.
     pub calls: Calls,

@@ -2,7 +2,7 @@
 
 use crate::base::facts::MessageRuleId;
 use crate::simulation::World;
-use std::collections::BTreeMap;
+use kafka::collections::SortedMap;
 
 /// A step of a posted list.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -17,7 +17,7 @@ pub(super) struct StepEffects {
     /// The step that is being executed, if it was posted.
     pub current: Option<StepPlace>,
     /// The steps that were executed and have not failed, each with the rule that must find a message, if it has one.
-    executed: BTreeMap<StepPlace, Option<MessageRuleId>>,
+    executed: SortedMap<StepPlace, Option<MessageRuleId>>,
 }
 
 impl StepEffects {

@@ -30,7 +30,7 @@ use crate::observers::checkers::memory::transactions::Input;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::verbs::transactions::next_to_read;
 use crate::scenarios::words::Many;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::{ClientError, Delivery, MemberCommand, NodeCommand, StartAt, TransactionCommand};
 use kafka::consumer::work::RecordRange;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -287,7 +287,7 @@ impl Runner<'_> {
             (Stage::Aborts, Some(Ok(()))) => {
                 // The transaction was aborted, so its input records must be read again. Seek each partition back to
                 // the position that it had before the first `poll` whose offsets are not committed.
-                let began: BTreeMap<_, _> =
+                let began: SortedMap<_, _> =
                     own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect_map();
                 for (partition, offset) in began {
                     self.world.submit(consumer, NodeCommand::Seek(partition, StartAt::Offset(offset)));

@@ -3,8 +3,9 @@
 
 use crate::scenarios::file::strict_schema;
 use crate::scenarios::source::{Path, Segment};
+use kafka::collections::SortedSet;
 use serde_json::Value;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// Describes which integers are valid at the JSON path `path` of a scenario file, for an error message. `kind` is the
 /// name of the Rust type that serde expected there. Returns `None` if `kind` is not an integer type.
@@ -40,7 +41,7 @@ fn bounds(kind: &str) -> Option<(i128, i128)> {
 /// `anyOf`, `oneOf` or `allOf`. Each schema is returned only once: references can form cycles, and duplicates would
 /// multiply with each level of nested steps.
 pub fn forms<'a>(root: &'a Value, schemas: impl IntoIterator<Item = &'a Value>) -> Vec<&'a Value> {
-    let (mut found, mut known) = (Vec::new(), BTreeSet::new());
+    let (mut found, mut known) = (Vec::new(), SortedSet::new());
     let mut left = VecDeque::from_iter(schemas);
     while let Some(schema) = left.pop_front() {
         if !known.insert(std::ptr::from_ref(schema)) {

@@ -155,7 +155,13 @@ pub(super) fn broker_settings(run: &Runner<'_>, broker: Option<BrokerId>) -> Opt
     }
     let resource = broker.map_or(String::new(), |broker| broker.to_string());
     let known = committed(run)?.configs.get(&(ConfigResourceType::Broker, resource.as_str().into()));
-    Some(known.into_iter().flatten().map(|(name, value)| (name.to_string(), value.to_string())).collect_map())
+    Some(
+        known
+            .into_iter()
+            .flatten()
+            .map(|(name, value)| (name.to_string(), value.to_string()))
+            .collect_btree_map(),
+    )
 }
 
 impl Verb<SetBroker> for verb::SetBroker {
@@ -262,7 +268,7 @@ impl Verb<SetBroker> for verb::SetBroker {
         let settings = set.settings.0.iter();
         let settings =
             settings.map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));
-        let settings: BTreeMap<_, _> = settings.collect_map();
+        let settings: BTreeMap<_, _> = settings.collect_btree_map();
         let broker = broker.map(|(of, _)| of);
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
         // With ZooKeeper, the simulated tool writes the settings directly. Kafka's tool sends them to a broker, which

@@ -72,7 +72,7 @@ fn known_client_id(names: &Names, client_id: &str) -> Result<(), Problem> {
         let own = client.spec.settings.get("client.id").map(|Setting(id)| id.trim());
         own.filter(|id| !id.is_empty()).unwrap_or(&client.name)
     });
-    let ids: std::collections::BTreeSet<&str> = ids.collect_set();
+    let ids: std::collections::BTreeSet<&str> = ids.collect_btree_set();
     if ids.contains(client_id) {
         return Ok(());
     }
@@ -148,7 +148,7 @@ impl Verb<SetQuota> for verb::SetQuota {
                 let client_id = step.client_id.as_deref().map(Into::into);
                 NodeCommand::AlterClientQuotas(AlterClientQuotasRequest {
                     client_id,
-                    settings: settings.collect_map(),
+                    settings: settings.collect_btree_map(),
                 })
             }
         };

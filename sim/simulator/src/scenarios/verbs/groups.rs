@@ -16,13 +16,12 @@ use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::verbs::applications::describe_start;
 use crate::scenarios::words::{Many, Partition, Span};
 use kafka::client::topic_pattern::TopicPattern;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand};
 use kafka::consumer::application::Processing;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 
 /// Consumers subscribe to topics and join their consumer group.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -338,7 +337,7 @@ impl PartitionsOf {
         });
         let of: Vec<TopicPartition> = self.of.0.iter().map(|partition| partition.0).collect();
         for node in nodes {
-            let own: BTreeSet<_> = of.iter().map(|partition| (node, *partition)).collect_set();
+            let own: SortedSet<_> = of.iter().map(|partition| (node, *partition)).collect_set();
             match pauses {
                 true => run.applications.paused.extend(own),
                 false => run.applications.paused.retain(|paused| !own.contains(paused)),

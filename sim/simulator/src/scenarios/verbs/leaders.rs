@@ -58,7 +58,10 @@ impl Verb<String> for verb::MoveLeaders {
         let mut changes = targets.clone();
         changes.retain(|(partition, replicas)| run.observed().assigned(*partition) != replicas);
         if !changes.is_empty() {
-            run.order_without_heading(NodeCommand::ReassignPartitions(changes.into_iter().collect_map()), at);
+            run.order_without_heading(
+                NodeCommand::ReassignPartitions(changes.into_iter().collect_btree_map()),
+                at,
+            );
         }
         run.then_check_until(
             "the replicas have their new order".to_owned(),

@@ -16,7 +16,7 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::strict::objects;
 use crate::scenarios::words::{Role, Setting, Table};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Micros;
@@ -135,7 +135,7 @@ fn assignments_without(
         run.ready.names.racks.iter().find(|(broker, _)| *broker == name).map(|(_, rack)| rack)
     };
     let running = run.world.nodes.brokers().map(|(_, broker)| broker.id());
-    let mut loads: BTreeMap<BrokerId, usize> = running
+    let mut loads: SortedMap<BrokerId, usize> = running
         .filter(|id| *id != drained && observed.is_registered(*id))
         .map(|id| (id, partitions_on(id, run).len()))
         .collect_map();

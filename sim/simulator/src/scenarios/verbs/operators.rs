@@ -320,7 +320,7 @@ impl Verb<SetTopic> for verb::Set {
         });
         let (changes, topic) = (words.collect::<Vec<_>>().join(", "), &set.topic);
         let text = format!("set {changes} on topic {topic}");
-        let settings = settings.into_iter().collect_map();
+        let settings = settings.into_iter().collect_btree_map();
         run.order(&text, NodeCommand::AlterTopicConfig { topic: Topic::new(&set.topic), settings }, None, at)
     }
 }
@@ -444,7 +444,7 @@ impl Verb<Table<Vec<i32>>> for verb::Reassign {
         let words =
             table.0.iter().map(|(partition, replicas)| format!("{partition} to brokers {replicas:?}"));
         let text = format!("reassign {}", words.collect::<Vec<_>>().join(", "));
-        run.order(&text, NodeCommand::ReassignPartitions(targets(table).collect_map()), None, at)
+        run.order(&text, NodeCommand::ReassignPartitions(targets(table).collect_btree_map()), None, at)
     }
 }
 

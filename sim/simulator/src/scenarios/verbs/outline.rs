@@ -9,11 +9,11 @@ use crate::base::part_name::PartName;
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Table;
 use crate::simulation::instances::{InstanceId, MOST_INSTANCES};
+use kafka::collections::SortedSet;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 
 /// The most parts of each kind.
 pub const MOST_PARTS: usize = MOST_FEEDS;
@@ -261,7 +261,7 @@ impl Outline {
             processes.map(PartName::text).collect::<Vec<_>>(),
             self.datasets().into_iter().map(Dataset::name).collect(),
         ] {
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             if let Some(name) = names.into_iter().find(|name| !seen.insert(*name)) {
                 return Err(format!("two parts have the name `{name}`"));
             }

@@ -249,7 +249,7 @@ impl Verb<SetGroup> for verb::SetGroup {
             value.map_or(format!("remove {name}"), |value| format!("set {name}={value}"))
         });
         let text = format!("{} for group {}", words.collect::<Vec<_>>().join(", "), step.group);
-        let settings = step.changes().map(|(name, value)| (name.clone(), value.cloned())).collect_map();
+        let settings = step.changes().map(|(name, value)| (name.clone(), value.cloned())).collect_btree_map();
         run.order(
             &text,
             NodeCommand::AlterGroupConfig { group: step.group.as_str().into(), settings },

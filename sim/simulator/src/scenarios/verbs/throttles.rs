@@ -14,9 +14,8 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::syntax::strict::objects;
-use crate::scenarios::words::Bandwidth;
-use crate::scenarios::words::{Many, Partition, Table};
-use kafka::collections::Collect;
+use crate::scenarios::words::{Bandwidth, Many, Partition, Table};
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
 use kafka::config::ThrottleSide;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
@@ -57,9 +56,9 @@ impl Move {
 }
 
 /// Returns the reassignments in progress, together with those that the step starts.
-fn moves(step: &Throttle, run: &Runner<'_>) -> BTreeMap<TopicPartition, Move> {
+fn moves(step: &Throttle, run: &Runner<'_>) -> SortedMap<TopicPartition, Move> {
     let metadata = run.world.nodes.control_plane();
-    let mut requested: BTreeMap<_, _> = step.reassign.iter().flat_map(targets).collect_map();
+    let mut requested: SortedMap<_, _> = step.reassign.iter().flat_map(targets).collect_map();
     let of = |partition| {
         let adding = metadata.adding(partition);
         let mut sources = metadata.assignment(partition).to_vec();
@@ -77,7 +76,7 @@ type Changes = BTreeMap<String, Option<String>>;
 /// Returns those of the `wanted` values that differ from the `current` settings, or `None` if none differs.
 fn changes(current: &Settings, wanted: [(&str, Option<String>); 2]) -> Option<Changes> {
     let different = wanted.into_iter().filter(|(name, value)| current.get(*name) != value.as_ref());
-    let changes: Changes = different.map(|(name, value)| (name.to_owned(), value)).collect_map();
+    let changes: Changes = different.map(|(name, value)| (name.to_owned(), value)).collect_btree_map();
     (!changes.is_empty()).then_some(changes)
 }
 
@@ -97,7 +96,7 @@ fn set_rates(run: &Runner<'_>, broker: BrokerId, rate: Option<u64>) -> Option<No
     let wanted = ThrottleSide::ALL.map(|side| (side.rate_setting(), rate.map(|rate| rate.to_string())));
     let settings = match broker_settings(run, Some(broker)) {
         Some(current) => changes(&current, wanted)?,
-        None => wanted.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map(),
+        None => wanted.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_btree_map(),
     };
     Some(NodeCommand::AlterBrokerConfig {
         broker: Some((broker, run.world.nodes.broker_node(broker)?)),
@@ -114,12 +113,12 @@ fn throttle_commands(step: &Throttle, run: &Runner<'_>) -> Vec<NodeCommand> {
         });
         Some(Vec::from_iter(replicas.collect_set()).join(","))
     };
-    let topics: BTreeSet<Topic> = moves.keys().map(|partition| partition.topic).collect_set();
+    let topics: BTreeSet<Topic> = moves.keys().map(|partition| partition.topic).collect_btree_set();
     let brokers: BTreeSet<BrokerId> = moves
         .values()
         .flat_map(|replicas| replicas.sources.iter().chain(&replicas.destinations))
         .copied()
-        .collect_set();
+        .collect_btree_set();
     let lists = topics.into_iter().filter_map(|topic| set_replicas(run, topic, |side| list(topic, side)));
     lists.chain(brokers.into_iter().filter_map(|broker| set_rates(run, broker, Some(step.rate.0)))).collect()
 }
@@ -174,7 +173,7 @@ fn removal_commands(of: &Many<Partition>, run: &Runner<'_>) -> Vec<NodeCommand> 
         |broker| of.0.iter().any(|Partition(partition)| observed.assigned(*partition).contains(&broker));
     let brokers = run.world.nodes.broker_nodes().map(|(broker, _)| broker);
     let brokers = brokers.filter(|broker| observed.is_registered(*broker) || is_replica(*broker));
-    let topics: BTreeSet<Topic> = of.0.iter().map(|Partition(partition)| partition.topic).collect_set();
+    let topics: BTreeSet<Topic> = of.0.iter().map(|Partition(partition)| partition.topic).collect_btree_set();
     let lists = topics.into_iter().filter_map(|topic| set_replicas(run, topic, |_| None));
     brokers.filter_map(|broker| set_rates(run, broker, None)).chain(lists).collect()
 }

@@ -137,8 +137,10 @@ fn last_eviction(result: &RunResult, violation: &Violation) -> Option<usize> {
     };
     let reads_partition =
         |line: &Line| line.is_of(&["Polled"]) && line.facts[0].partition == Some(violation.partition);
-    let readers: BTreeSet<NodeId> =
-        lines(result).filter(|(_, line)| reads_partition(line)).map(|(_, line)| line.node).collect_set();
+    let readers: BTreeSet<NodeId> = lines(result)
+        .filter(|(_, line)| reads_partition(line))
+        .map(|(_, line)| line.node)
+        .collect_btree_set();
     let last = |is_wanted: &dyn Fn(&Line) -> bool| {
         let (index, line) = story(result).rfind(|(_, line)| is_wanted(line) && is_affected(line))?;
         (result.ended.since(line.at) <= RECENT_EVICTION).then_some(index)

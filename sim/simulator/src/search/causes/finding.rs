@@ -18,9 +18,8 @@ use super::search::Search;
 use super::slice::{Part, SliceEvent, is_routine, of_entry};
 use crate::observers::trace::Zoom;
 use crate::scenarios::run::RunResult;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::era::Release;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The search in Kafka stops after this percentage of the time. The causes in the scenario need only a few reruns, and
@@ -274,7 +273,7 @@ fn describe(
 /// fixes shift them a little.
 fn first_only_in(one: &RunResult, other: &RunResult) -> Option<SliceEvent> {
     let story = |result| lines(result).filter(|(_, line)| line.zoom == Zoom::Story);
-    let common: BTreeSet<(&str, String)> =
+    let common: SortedSet<(&str, String)> =
         story(other).map(|(_, line)| (&*line.who, line.text())).collect_set();
     let (index, _) =
         story(one).find(|(_, line)| !is_routine(line) && !common.contains(&(&*line.who, line.text())))?;

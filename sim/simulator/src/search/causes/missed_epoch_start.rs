@@ -10,8 +10,8 @@ use super::case::Case;
 use super::missed_tombstone::has_compacted_topic;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
-use std::collections::BTreeMap;
 
 /// Returns a copy of the test case with the log cleaner disabled, or `None` if no application topic is compacted. A
 /// failure that depends on compaction does not occur in the copy.
@@ -30,7 +30,7 @@ pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
 pub(super) fn evidence(
     world: &World,
     partition: TopicPartition,
-    starts: &mut BTreeMap<LeaderEpoch, Offset>,
+    starts: &mut SortedMap<LeaderEpoch, Offset>,
 ) -> Option<String> {
     world.nodes.brokers().find_map(|(node, broker)| {
         let view = broker.replica(partition).filter(|view| view.role == Role::Leader)?;

@@ -13,10 +13,10 @@ use crate::scenarios::step::Step;
 use crate::scenarios::words::Setting;
 use crate::simulation::World;
 use bytes::Bytes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
-use std::collections::{BTreeMap, BTreeSet};
 
 const DELETE_RETENTION: &str = "delete.retention.ms";
 
@@ -81,10 +81,10 @@ struct Replica {
     /// The replica's log end offset when its log was last read.
     end: Offset,
     /// The keys that have a value in this replica's log, and the transactions that are still open in it.
-    open: BTreeSet<Ended>,
+    open: SortedSet<Ended>,
     /// The offsets of the tombstones and transaction markers that this replica never copied. Each offset is stored
     /// under the tombstone's record key or the marker's transaction.
-    missed: BTreeMap<Ended, Offset>,
+    missed: SortedMap<Ended, Offset>,
 }
 
 /// Watches the appends of all replicas of a partition, to find tombstones and transaction markers that a replica never
@@ -92,16 +92,16 @@ struct Replica {
 pub(super) struct Observer {
     partition: TopicPartition,
     /// The tombstones and transaction markers that any replica has appended, by offset.
-    endings: BTreeMap<Offset, Ended>,
+    endings: SortedMap<Offset, Ended>,
     /// The keys of the records that any replica has appended, with their offsets.
-    keys: BTreeSet<(Offset, Ended)>,
+    keys: SortedSet<(Offset, Ended)>,
     /// The name of each broker that has a replica of the partition, and the state of that replica.
-    replicas: BTreeMap<NodeId, (String, Replica)>,
+    replicas: SortedMap<NodeId, (String, Replica)>,
 }
 
 impl Observer {
     pub(super) fn new(partition: TopicPartition) -> Observer {
-        Observer { partition, endings: BTreeMap::new(), keys: BTreeSet::new(), replicas: BTreeMap::new() }
+        Observer { partition, endings: SortedMap::new(), keys: SortedSet::new(), replicas: SortedMap::new() }
     }
 
     /// Reads the records that the partition's replicas have appended since the last call, to detect missed tombstones
@@ -166,7 +166,7 @@ impl Replica {
     /// Also records the tombstones and transaction markers that the replica missed in the gap. A tombstone counts only
     /// if the replica still has a value for its key. A marker counts only if its transaction is still open on the
     /// replica.
-    fn skip_to(&mut self, offset: Offset, endings: &BTreeMap<Offset, Ended>) {
+    fn skip_to(&mut self, offset: Offset, endings: &SortedMap<Offset, Ended>) {
         for (at, ended) in endings.range(self.end.min(offset)..offset) {
             if self.open.contains(ended) {
                 self.missed.entry(ended.clone()).or_insert(*at);
@@ -175,7 +175,7 @@ impl Replica {
         self.end = offset;
     }
 
-    fn append(&mut self, batch: &RecordBatch, endings: &mut BTreeMap<Offset, Ended>) {
+    fn append(&mut self, batch: &RecordBatch, endings: &mut SortedMap<Offset, Ended>) {
         let (info, transaction) =
             (BatchInfo::of(&batch.header), Ended::Transaction(batch.header.producer_id));
         for record in batch.records().map_while(Result::ok) {

@@ -28,13 +28,13 @@ use super::scope::Scope;
 use crate::observers::checkers::{PROPERTIES, Violation};
 use crate::scenarios::run::{Budget, Fork, Going, Gone, Onlooker, RunResult};
 use crate::simulation::World;
+use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
 use kafka::rules::offsets_of_members::OffsetsOfMembers;
 use kafka::rules::{Rule, Rules, Subject};
 use kafka::time::{Micros, Time};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// How many other seeds to find that reproduce a scenario's failure.
 ///
@@ -86,7 +86,7 @@ pub struct Search<'a> {
     alike: OnceCell<Vec<u64>>,
     /// The failing scenario is rerun unchanged, but with different timing, to see how reliably it fails. For each
     /// timing that has been tried, this cache stores whether the failure occurred again.
-    pub(super) recurrences: RefCell<BTreeMap<Variation, bool>>,
+    pub(super) recurrences: RefCell<SortedMap<Variation, bool>>,
     /// A cache of test results for candidate fixes. Each fix was tested by rerunning the failing scenario with
     /// different timing. The result is `None` if the reruns did not confirm the fix.
     tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
@@ -96,7 +96,7 @@ pub struct Search<'a> {
     /// The processor time for reruns. Once it is used up, the result of the search must be discarded too.
     limit: Limit<'a>,
     /// The evidence that the failing run has for each known flaw that has been looked for.
-    evidence: RefCell<BTreeMap<&'static str, Option<Option<String>>>>,
+    evidence: RefCell<SortedMap<&'static str, Option<Option<String>>>>,
     /// Whether a cause that the failing run itself shows is accepted without reruns under other timing.
     pub(super) trusts_recognition: bool,
     /// Whether a rerun that passes may end as soon as its cluster has recovered.

@@ -31,7 +31,7 @@ use crate::observers::trace::kept::Kept;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Gone, RunResult};
 use crate::scenarios::step::{Kind, Step};
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use kafka::controller::{PartitionState, ReplicaState};
 use kafka::note::Decided;
 use kafka::time::Time;
@@ -220,12 +220,12 @@ fn events(
         (None, None) => false,
     };
     let way: Vec<&Violation> = result.violations.iter().filter(on_the_way).collect();
-    let mut parts: BTreeMap<usize, Part> = BTreeMap::new();
+    let mut parts: SortedMap<usize, Part> = SortedMap::new();
     let mut give = |index: usize, part: Part| {
         let known = parts.entry(index).or_insert(part);
         *known = part.min(*known);
     };
-    let mut roots: BTreeSet<EventId> = way.iter().map(|violation| violation.event).collect_set();
+    let mut roots: SortedSet<EventId> = way.iter().map(|violation| violation.event).collect_set();
     // A record may be appended and acknowledged more than once. Only its first append and its first acknowledgement are
     // listed among the events that led to the failure.
     let (mut appended, mut acked) = (false, false);
@@ -364,8 +364,8 @@ pub(super) fn is_removal(line: &Line) -> bool {
 
 /// Returns the events in `roots` and all earlier events that caused them, directly or indirectly. `causes` maps each
 /// event to its direct cause.
-fn chain(roots: &BTreeSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> BTreeSet<EventId> {
-    let mut chain = BTreeSet::new();
+fn chain(roots: &SortedSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> SortedSet<EventId> {
+    let mut chain = SortedSet::new();
     for root in roots {
         let mut event = *root;
         // Follow the chain of causes backwards from this event. The loop terminates because a cause is always earlier

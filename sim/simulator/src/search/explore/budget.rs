@@ -13,13 +13,14 @@ use super::settings::Shape;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::step::{Fault, Step};
 use crate::scenarios::words::Role;
+use kafka::collections::SortedSet;
 use std::collections::BTreeSet;
 
 /// Tracks how many more machines may lose their page cache or have their disk damaged in a run.
 #[derive(Clone, Debug)]
 pub struct Budget {
     most: usize,
-    spent: BTreeSet<u32>,
+    spent: SortedSet<u32>,
 }
 
 impl Budget {
@@ -27,7 +28,7 @@ impl Budget {
     /// If `beyond` is true, the limit is the number of brokers instead, which exceeds Kafka's durability guarantee.
     pub(crate) fn of(shape: &Shape, beyond: bool) -> Budget {
         let most = if beyond { shape.brokers } else { shape.min_isr - 1 };
-        Budget { most: most as usize, spent: BTreeSet::new() }
+        Budget { most: most as usize, spent: SortedSet::new() }
     }
 
     /// Returns whether a fault may make this broker lose unflushed data. Only a limited number of brokers may do so in

@@ -17,10 +17,10 @@ use super::workload::{Planned, batch, produce};
 use crate::scenarios::condition::{Condition, ControllerIs, IsrIs, LeaderIs, ReplicaIs};
 use crate::scenarios::step::{Fault, RecordValue, Step, When};
 use crate::scenarios::words::{Many, Partition, Role, Span};
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The maximum number of rounds in a burst. A round is a group of up to [`ACTS`] faults and writes.
 const MOST_ROUNDS: u64 = 4;
@@ -62,7 +62,7 @@ struct BurstState {
     held: Vec<(u64, Micros, Vec<Step>)>,
     /// The two fault kinds that this burst used most recently, so that it can repeat them. The key `late` is for faults
     /// that delay or drop messages, and the key `change` is for all other faults.
-    last: BTreeMap<&'static str, FaultKind>,
+    last: SortedMap<&'static str, FaultKind>,
     planned: Vec<Planned>,
 }
 
@@ -93,7 +93,7 @@ impl Bursts<'_> {
             epoch,
             controller_epoch: 1 + number as i32,
             held: Vec::new(),
-            last: BTreeMap::new(),
+            last: SortedMap::new(),
             planned: Vec::new(),
         };
         if draw.one_in(4, 2) {
@@ -164,7 +164,7 @@ impl Bursts<'_> {
         let mut planned = std::mem::take(&mut builder.planned);
         // Half of the time, take out the steps that undo this fault and schedule them later. The fault can then overlap
         // with the next faults in the sequence.
-        let mut held: BTreeMap<Micros, Vec<Step>> = BTreeMap::new();
+        let mut held: SortedMap<Micros, Vec<Step>> = SortedMap::new();
         if act.one_in(4, 2) {
             let (ends, begins): (Vec<Planned>, Vec<Planned>) =
                 planned.into_iter().partition(|(after, step)| *after > Micros::ZERO && undoes_fault(step));

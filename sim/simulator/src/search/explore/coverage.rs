@@ -110,10 +110,10 @@ impl Coverage {
     /// Returns the coverage of one trial: its reported events, faults and partition state transitions.
     pub fn of(world: &World, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Coverage {
         Coverage {
-            notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect_map(),
-            decided: world.recorder.decided().iter().map(|decided| (*decided, 1)).collect_map(),
-            faults: faults.iter().map(|kind| (*kind, 1)).collect_map(),
-            moves: moves.seen.keys().map(|seen| (*seen, 1)).collect_map(),
+            notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect_btree_map(),
+            decided: world.recorder.decided().iter().map(|decided| (*decided, 1)).collect_btree_map(),
+            faults: faults.iter().map(|kind| (*kind, 1)).collect_btree_map(),
+            moves: moves.seen.keys().map(|seen| (*seen, 1)).collect_btree_map(),
         }
     }
 

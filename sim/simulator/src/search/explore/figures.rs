@@ -3,8 +3,7 @@
 
 use super::progress::{Progress, trials};
 use crate::observers::trace::layout::{PAGE, table, wrapped};
-use crate::scenarios::run::RunResult;
-use crate::scenarios::run::numbers;
+use crate::scenarios::run::{RunResult, numbers};
 use crate::search::explore::progress::number;
 use crate::simulation::figures::GAINS;
 use kafka::collections::Collect;
@@ -37,7 +36,7 @@ impl SearchFigures {
         let never_formed = experience.readers.into_iter().filter(|reader| reader.has_never_formed);
         SearchFigures {
             figures: figures.map(|(label, value)| (label.to_owned(), value, result.seed)).collect(),
-            never_formed: never_formed.map(|reader| (reader.name, (1, result.seed))).collect_map(),
+            never_formed: never_formed.map(|reader| (reader.name, (1, result.seed))).collect_btree_map(),
             ..SearchFigures::default()
         }
     }

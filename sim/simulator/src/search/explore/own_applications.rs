@@ -13,9 +13,8 @@ use crate::scenarios::condition::Condition;
 use crate::scenarios::run::own_applications::{OwnApplications, values};
 use crate::scenarios::step::{RecordValue, Step};
 use crate::scenarios::words::{Role, Span};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 /// How long the applications run before the first fault.
 const WARM_UP: Micros = Micros(5_000_000);
@@ -80,7 +79,7 @@ pub(super) fn faults(own: &OwnApplications, draws: &Draws, window: Micros) -> Ve
 pub(super) fn start(mut own: OwnApplications, window: Micros, steps: &mut Vec<Step>) -> usize {
     own.extend_workloads(WARM_UP + window);
     // A value identifies its record, so a generated step must not produce a value of the user's file.
-    let taken: BTreeSet<&String> = own.steps.iter().flat_map(values).collect_set();
+    let taken: SortedSet<&String> = own.steps.iter().flat_map(values).collect_set();
     if steps.iter().flat_map(values).any(|value| taken.contains(value)) {
         rename_values(steps, &taken);
     }
@@ -91,7 +90,7 @@ pub(super) fn start(mut own: OwnApplications, window: Micros, steps: &mut Vec<St
 }
 
 /// Appends `~` to each of the `taken` values in generated steps and in their conditions.
-fn rename_values(steps: &mut [Step], taken: &BTreeSet<&String>) {
+fn rename_values(steps: &mut [Step], taken: &SortedSet<&String>) {
     let rename = |value: &mut String| {
         if taken.contains(&*value) {
             value.push('~');

@@ -102,7 +102,7 @@ impl Summary {
             trials: 1,
             events,
             hash: xxhash_rust::xxh3::xxh3_64_with_seed(&outcome.hash.to_le_bytes(), seed),
-            declared: outcome.declared.iter().map(|(by, records)| (*by, (*records, 1))).collect_map(),
+            declared: outcome.declared.iter().map(|(by, records)| (*by, (*records, 1))).collect_btree_map(),
             records,
             silent: u64::from(records.0 > 0 && records.1 == 0),
             excused: u64::from(!outcome.excuses.is_empty()),
@@ -114,13 +114,17 @@ impl Summary {
         let kind = Kind { trials: 1, first: seed };
         if outcome.fails() {
             one.failing = 1;
-            one.properties = outcome.fails_by.iter().map(|property| (*property, kind.clone())).collect_map();
+            one.properties =
+                outcome.fails_by.iter().map(|property| (*property, kind.clone())).collect_btree_map();
             one.kinds.insert(outcome.fails_by.clone(), kind.clone());
         }
         let Some(failure) = &outcome.failure else { return one };
         if let Some(attribution) = &failure.attribution {
-            one.causes =
-                attribution.causes().into_iter().map(|cause| (cause.clone(), kind.clone())).collect_map();
+            one.causes = attribution
+                .causes()
+                .into_iter()
+                .map(|cause| (cause.clone(), kind.clone()))
+                .collect_btree_map();
             one.attributed = 1;
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));

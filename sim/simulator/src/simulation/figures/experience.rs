@@ -5,16 +5,14 @@ use crate::base::histogram::Histogram;
 use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
 use crate::observers::checkers::share::account::ShareAccount;
-use crate::observers::trace::duration;
 use crate::observers::trace::layout::counted;
-use crate::observers::trace::share_lines;
+use crate::observers::trace::{duration, share_lines};
 use crate::simulation::World;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::command::SendId;
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// The most readers that a summary describes one by one.
 const MOST_READERS: usize = 4;
@@ -78,8 +76,8 @@ impl Experience {
     }
 
     /// Returns the names of the readers that have skipped records of each `send()` call with a named record.
-    pub fn readers_by_skipped_send(&self) -> BTreeMap<SendId, Vec<String>> {
-        let mut readers = BTreeMap::<SendId, Vec<String>>::new();
+    pub fn readers_by_skipped_send(&self) -> SortedMap<SendId, Vec<String>> {
+        let mut readers = SortedMap::<SendId, Vec<String>>::new();
         for reader in &self.readers {
             for send in &reader.skips.named {
                 readers.entry(*send).or_default().push(reader.name.clone());

@@ -92,7 +92,7 @@ fn every_guide_has_a_task_and_every_named_page_or_lesson_exists() {
     let root =
         std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|it| it.join("docs").is_dir());
     let root = root.expect("the tests run in the repository");
-    let guides = Question::all().filter_map(|question| Some(root.join(question.guide?))).collect_set();
+    let guides = Question::all().filter_map(|question| Some(root.join(question.guide?))).collect_btree_set();
     assert_eq!(guides.iter().find(|guide| !guide.is_file()), None);
     for entry in std::fs::read_dir(root.join("docs/guides")).expect("the folder exists") {
         let path = entry.expect("the folder can be read").path();

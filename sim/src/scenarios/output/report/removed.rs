@@ -36,7 +36,7 @@ pub(super) fn missed_by_readers(audit: &Audit) -> Vec<String> {
 fn deleted_unread(consumer: &str, partitions: &[&DeletedUnread]) -> String {
     let sum = |count: fn(&DeletedUnread) -> u64| partitions.iter().map(|one| count(one)).sum::<u64>();
     let (deleted, skipped) = (sum(|one| one.deleted), sum(|one| one.skipped));
-    let topics: BTreeSet<&str> = partitions.iter().map(|one| one.partition.topic.name()).collect_set();
+    let topics: BTreeSet<&str> = partitions.iter().map(|one| one.partition.topic.name()).collect_btree_set();
     let topics = Vec::from_iter(topics).join(", ");
     let unread_count = if deleted == 0 { skipped } else { deleted };
     let (n_records, them) = match unread_count {

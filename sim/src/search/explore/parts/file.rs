@@ -188,7 +188,8 @@ impl Stored for &'static str {
 
     fn load(value: &Value) -> Option<Self> {
         static NAMES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
-            let mut names: BTreeSet<&str> = note_names().chain([NEVER_ENDS, UNDECLARED_LOSS]).collect_set();
+            let mut names: BTreeSet<&str> =
+                note_names().chain([NEVER_ENDS, UNDECLARED_LOSS]).collect_btree_set();
             names.extend(PROPERTIES.iter().map(|property| property.name));
             names.extend(DeclaredLoss::ALL.map(DeclaredLoss::name));
             for rule in Rules::list() {

@@ -42,7 +42,7 @@ impl Sum {
             .help("`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search")
         })?;
         let search = Finished::read(first)?.0.search;
-        let missing = (1..=search.parts).collect_set();
+        let missing = (1..=search.parts).collect_btree_set();
         let mut sum = Sum { search, summary: Summary::default(), millis: 0, longest_millis: 0, missing };
         let mut worst = SearchFigures::default();
         for path in &files {

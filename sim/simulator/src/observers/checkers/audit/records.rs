@@ -8,13 +8,13 @@ use super::Removed;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::ledger::{Outcome, Send, acks_name};
 use crate::observers::checkers::memory::shared_list::SharedList;
+use kafka::collections::SortedMap;
 use kafka::command::{ClientError, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::time::Time;
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::panic::RefUnwindSafe;
@@ -111,7 +111,7 @@ impl Records {
     pub(in crate::observers::checkers) fn acknowledged(&self) -> impl Iterator<Item = AcknowledgedSend<'_>> {
         // With `acks=0` only the batch is known. Its calls follow each other, so this has the next offset in each
         // batch.
-        let mut next_in = BTreeMap::new();
+        let mut next_in = SortedMap::new();
         self.pairs().filter_map(move |(send, account)| {
             let Outcome::Acked(at, offset) = send.outcome else { return None };
             let first = offset.or_else(|| {

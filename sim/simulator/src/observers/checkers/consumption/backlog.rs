@@ -18,7 +18,7 @@ use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::transactions::End;
 use crate::observers::checkers::numbering::Number;
 use crate::observers::checkers::spans::Spans;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::SendId;
 use kafka::config::OffsetReset;
 use kafka::consumer::Consumer;
@@ -26,7 +26,7 @@ use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -61,9 +61,9 @@ pub struct ReaderFigures {
 /// The records that a reader has skipped.
 #[derive(Clone, Default, Debug)]
 pub struct Skips {
-    pub counts: BTreeMap<(SkipCause, Topic), u64>,
+    pub counts: SortedMap<(SkipCause, Topic), u64>,
     /// The `send()` calls with named records, of which the reader has skipped any without a seek.
-    pub named: BTreeSet<SendId>,
+    pub named: SortedSet<SendId>,
 }
 
 /// The state of the simulated world, beyond that of the checkers, that explains why a reader makes no progress.
@@ -89,16 +89,16 @@ pub(super) struct ReaderAtEnd<'a> {
     pub measurements: Measurements,
     /// The reader's consumers that are not closed, and whose process is running or paused.
     pub consumers: Vec<(NodeId, &'a Consumer)>,
-    pub owners: BTreeMap<TopicPartition, Owner<'a>>,
+    pub owners: SortedMap<TopicPartition, Owner<'a>>,
     /// The records that `poll` has returned to these consumers, and that are still being processed.
-    in_progress: BTreeMap<TopicPartition, Spans<Number>>,
+    in_progress: SortedMap<TopicPartition, Spans<Number>>,
     /// The consumers that are processing records.
     pub busy: BTreeSet<NodeId>,
-    pub backlogs: BTreeMap<TopicPartition, Backlog>,
+    pub backlogs: SortedMap<TopicPartition, Backlog>,
     processed: u64,
     skips: Skips,
     /// The offsets that the reader has missed because its position was below the log start offset.
-    overtaken: BTreeMap<TopicPartition, Spans>,
+    overtaken: SortedMap<TopicPartition, Spans>,
     unprocessed_since_send: Histogram,
 }
 
@@ -130,7 +130,7 @@ impl Checks {
 
     fn readers_at_end<'a>(&self, nodes: &'a Nodes) -> Vec<ReaderAtEnd<'a>> {
         let known = &self.consumption.0.readers;
-        let mut consumers: BTreeMap<Reader, Vec<_>> =
+        let mut consumers: SortedMap<Reader, Vec<_>> =
             known.keys().map(|reader| (reader.clone(), Vec::new())).collect_map();
         for (index, slot) in nodes.slots.iter().enumerate().filter(|(_, slot)| slot.status != Status::Down) {
             let (Process::Consumer(consumer), node) = (&*slot.process, NodeId(index as u16)) else {
@@ -157,7 +157,7 @@ impl Checks {
         let known = self.consumption.0.readers.get(&reader).cloned();
         let mut measurements = known.unwrap_or_else(|| Measurements::new(subscribed_at.unwrap_or(nodes.now)));
         let (mut owners, mut in_progress, mut busy) =
-            (BTreeMap::new(), BTreeMap::<_, Spans<Number>>::new(), BTreeSet::new());
+            (SortedMap::new(), SortedMap::<_, Spans<Number>>::new(), BTreeSet::new());
         for &(node, consumer) in &consumers {
             for assigned in consumer.assigned() {
                 let position = assigned.position().map(|position| position.offset);
@@ -175,7 +175,7 @@ impl Checks {
                 busy.insert(node);
             }
         }
-        let topics: BTreeSet<_> = members().flat_map(|member| member.membership.topics()).collect_set();
+        let topics: SortedSet<_> = members().flat_map(|member| member.membership.topics()).collect_set();
         let group = match &reader {
             Reader::Group(group) => self.groups.get(group),
             Reader::Alone(_) => None,
@@ -183,7 +183,7 @@ impl Checks {
         let resets_to_earliest =
             consumers.iter().any(|(_, it)| it.config().auto_offset_reset == OffsetReset::Earliest);
         let since = subscribed_at.map_or(measurements.since, |at| at.max(measurements.since));
-        let mut backlogs = BTreeMap::new();
+        let mut backlogs = SortedMap::new();
         for log in self.history.committed_logs() {
             let (partition, is_subscribed) = (log.partition, topics.contains(&log.partition.topic));
             let was_read = consumers.is_empty() && measurements.partitions.contains_key(&partition);
@@ -214,7 +214,7 @@ impl Checks {
             backlogs,
             processed,
             skips: Skips::default(),
-            overtaken: BTreeMap::new(),
+            overtaken: SortedMap::new(),
             unprocessed_since_send: Histogram::default(),
         };
         self.forget_lost_records(&mut reader, nodes);
@@ -241,7 +241,7 @@ impl Checks {
 
     /// Counts the acknowledged records that each reader has skipped or has yet to process.
     fn count_backlogs(&self, readers: &mut [ReaderAtEnd<'_>], audit: &Audit, nodes: &Nodes) {
-        let mut behind = BTreeMap::<TopicPartition, Vec<usize>>::new();
+        let mut behind = SortedMap::<TopicPartition, Vec<usize>>::new();
         for (index, reader) in readers.iter().enumerate() {
             for partition in reader.measurements.partitions.keys() {
                 let Some(log) = self.history.get(*partition) else { continue };

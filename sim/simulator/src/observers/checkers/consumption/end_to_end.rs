@@ -9,9 +9,9 @@ use crate::base::histogram::Histogram;
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::audit::{Audit, RecordFate};
 use crate::observers::checkers::ledger::Outcome;
+use kafka::collections::SortedMap;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::Time;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use std::sync::Arc;
 pub(super) type ProcessingTimes = Vec<(TopicPartition, Range<Offset>, Time)>;
 
 /// Maps the first offset of each acknowledged `send()` call that is not lost to its end offset and its time.
-fn sends_by_offset(audit: &Audit) -> BTreeMap<(TopicPartition, Offset), (Offset, Time)> {
-    let mut sends = BTreeMap::new();
+fn sends_by_offset(audit: &Audit) -> SortedMap<(TopicPartition, Offset), (Offset, Time)> {
+    let mut sends = SortedMap::new();
     for it in audit.records.acknowledged().filter(|it| !matches!(it.fate, RecordFate::Lost { .. })) {
         sends.insert((it.send.partition, it.offsets.start), (it.offsets.end, it.send.at));
     }

@@ -29,6 +29,7 @@ use crate::base::facts::Handed;
 use crate::base::histogram::Histogram;
 use crate::base::nodes::{Nodes, Process};
 use end_to_end::ProcessingTimes;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::config::OffsetReset;
 use kafka::consumer::member::Member;
@@ -38,7 +39,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::time::{Micros, Time};
 use rebalances::Rebalances;
 use skips::Jump;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -48,11 +49,11 @@ pub(super) struct Consumption(Arc<State>);
 
 #[derive(Clone, Default, Debug)]
 struct State {
-    readers: BTreeMap<Reader, Measurements>,
+    readers: SortedMap<Reader, Measurements>,
     /// For each consumer, the records that `poll` has returned and that the application has not processed yet.
-    polled: BTreeMap<NodeId, VecDeque<Polled>>,
+    polled: SortedMap<NodeId, VecDeque<Polled>>,
     /// The exception with which `poll` last stopped each consumer from reading a partition.
-    exceptions: BTreeMap<(NodeId, TopicPartition), String>,
+    exceptions: SortedMap<(NodeId, TopicPartition), String>,
     /// `None` unless the run measures the time from `send()` to processing.
     processing_times: Option<ProcessingTimes>,
 }
@@ -88,11 +89,11 @@ impl Polled {
 struct Measurements {
     /// The time of the reader's first activity, or of the application's last call of `assign`.
     since: Time,
-    partitions: BTreeMap<TopicPartition, Progress>,
+    partitions: SortedMap<TopicPartition, Progress>,
     /// The time from the acknowledgement of each record until it was first processed.
     latency: Histogram,
     /// The processed records of each partition, including those of deleted topics.
-    processed: BTreeMap<TopicPartition, Processed>,
+    processed: SortedMap<TopicPartition, Processed>,
     highest_lag: Option<(u64, TopicPartition)>,
     failed_commits: u64,
     /// The time and the exception of the last failed offset commit.
@@ -272,7 +273,7 @@ impl Consumption {
 
 /// Returns the measurements of the reader that a consumer belongs to.
 fn measurements<'a>(
-    readers: &'a mut BTreeMap<Reader, Measurements>,
+    readers: &'a mut SortedMap<Reader, Measurements>,
     node: NodeId,
     nodes: &Nodes,
 ) -> &'a mut Measurements {
@@ -339,9 +340,9 @@ impl Measurements {
     fn new(since: Time) -> Measurements {
         Measurements {
             since,
-            partitions: BTreeMap::new(),
+            partitions: SortedMap::new(),
             latency: Histogram::default(),
-            processed: BTreeMap::new(),
+            processed: SortedMap::new(),
             highest_lag: None,
             failed_commits: 0,
             last_failed_commit: None,

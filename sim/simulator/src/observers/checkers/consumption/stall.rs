@@ -11,7 +11,7 @@ use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::properties::stable_offset_arrives::last_stable;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
@@ -19,7 +19,7 @@ use kafka::consumer::subscription_state::FetchState;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// How long a reader must have been stuck when the run ends, for the summary to say so.
 pub(super) const SHORTEST_STALL: Micros = Micros(30_000_000);
@@ -42,7 +42,7 @@ struct Diagnosis<'a> {
     seen: &'a Observations<'a>,
     /// The consumers that have recently processed a new record.
     advancing: BTreeSet<NodeId>,
-    exceptions: &'a BTreeMap<(NodeId, TopicPartition), String>,
+    exceptions: &'a SortedMap<(NodeId, TopicPartition), String>,
     /// Whether the reader is the input of a `transform`.
     is_transform: bool,
     why_no_owner: OnceCell<String>,
@@ -59,7 +59,7 @@ pub(super) fn stalls(reader: &ReaderAtEnd<'_>, checks: &Checks, seen: &Observati
         seen,
         advancing: advancing
             .filter_map(|(partition, _)| Some(reader.owners.get(partition)?.node))
-            .collect_set(),
+            .collect_btree_set(),
         exceptions: &checks.consumption.0.exceptions,
         is_transform: checks.is_transform(&reader.reader),
         why_no_owner: OnceCell::new(),

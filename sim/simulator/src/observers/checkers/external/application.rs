@@ -11,14 +11,14 @@ use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::properties::at_least_once;
 use crate::observers::checkers::{Checks, Context};
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use kafka::command::SendId;
 use kafka::consumer::protocol;
 use kafka::coordinator::is_internal;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::join_group::JoinGroupRequest;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The most memory for the ids of deleted records, in bytes. The oldest ids are forgotten first.
@@ -32,7 +32,7 @@ const MOST_DELETED_BYTES_IF_FULL: usize = 1 << 20;
 pub(super) struct Application {
     pub record_id: Option<RecordId>,
     /// The ids in each acknowledged batch of the ledger.
-    pub ids: Arc<BTreeMap<SendId, Ids>>,
+    pub ids: Arc<SortedMap<SendId, Ids>>,
     /// The record ids of each acknowledged batch that was deleted on purpose, oldest first. If consumers had to process
     /// the batch, its entry also has the partition and offset of its first record.
     pub deleted: Arc<VecDeque<(Option<Place>, Ids)>>,
@@ -45,13 +45,13 @@ pub(super) struct Application {
     reports: Option<Arc<Reports>>,
     fail_on: BTreeSet<FailOn>,
     /// The topics that each group has ever subscribed to.
-    pub subscriptions: BTreeMap<Arc<str>, BTreeSet<Topic>>,
+    pub subscriptions: SortedMap<Arc<str>, BTreeSet<Topic>>,
     /// Whether a worker of Kafka Connect has joined a group.
     pub has_connect: bool,
 }
 
 /// Record ids, each with the first record that it stands for.
-pub type RecordList = BTreeMap<Box<str>, Origin>;
+pub type RecordList = SortedMap<Box<str>, Origin>;
 
 /// The partition and offset of a record, and the group that has to process it, as far as they are known.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -85,7 +85,7 @@ pub struct ApplicationAccount {
     /// if one of those groups is the application's.
     pub undecided: RecordList,
     /// The reported ids that match no known record, and that are not known to be lost.
-    pub unknown: BTreeSet<Box<str>>,
+    pub unknown: SortedSet<Box<str>>,
     /// The groups that reports have named, and that have never existed.
     pub unknown_groups: Vec<Box<str>>,
     /// The topics that reports have named, and that have never existed.
@@ -227,7 +227,7 @@ impl Checks {
     pub fn known_groups(&self) -> BTreeSet<&str> {
         let (stored, joined) =
             (self.groups.all().map(|(name, _)| name), self.external.application.subscriptions.keys());
-        stored.chain(joined).chain(&self.external.groups).map(|name| &**name).collect_set()
+        stored.chain(joined).chain(&self.external.groups).map(|name| &**name).collect_btree_set()
     }
 
     /// Returns the topics that exist or have existed, except Kafka's internal ones.
@@ -236,7 +236,7 @@ impl Checks {
     #[doc(hidden)]
     pub fn known_topics(&self) -> BTreeSet<&str> {
         let partitions = self.history.partitions().chain(self.external.deleted_after.keys().copied());
-        partitions.map(|of| of.topic.name()).filter(|topic| !is_internal(topic)).collect_set()
+        partitions.map(|of| of.topic.name()).filter(|topic| !is_internal(topic)).collect_btree_set()
     }
 
     /// Returns the account of the user's application, or `None` if there is neither a report nor `--fail-on`.
@@ -245,7 +245,7 @@ impl Checks {
         let reports =
             application.reports.as_deref().or((!application.fail_on.is_empty()).then_some(&no_reports))?;
         let records = self.whereabouts(application.record_id.as_ref()?, audit, on_disk);
-        let not_in = |named: &BTreeSet<Box<str>>, known: BTreeSet<&str>| {
+        let not_in = |named: &SortedSet<Box<str>>, known: BTreeSet<&str>| {
             named.iter().filter(|name| !known.contains(&***name)).cloned().collect()
         };
         let mut account = ApplicationAccount {
@@ -307,7 +307,7 @@ impl Checks {
         let knows_all_ids = !self.external.application.has_forgotten
             && (self.external.counts.unacknowledged == 0 || !self.history.committed_logs().any(has_deleted));
         account.acknowledged = reports.acknowledged.values().flatten().collect_set().len() as u64;
-        let mut lost = BTreeSet::new();
+        let mut lost = SortedSet::new();
         for (named, ids) in &reports.acknowledged {
             if named.as_ref().is_some_and(|topic| account.unknown_topics.binary_search(topic).is_ok()) {
                 continue;
@@ -378,7 +378,7 @@ impl ApplicationAccount {
     /// Reports a violation of `at-least-once` for each group and partition in which the group has committed past a
     /// record that it never processed.
     pub fn check(&self, context: &mut Context<'_>) {
-        let mut skipped: BTreeMap<_, (Offset, u64)> = BTreeMap::new();
+        let mut skipped: SortedMap<_, (Offset, u64)> = SortedMap::new();
         for loss in &self.lost {
             if let (Some((partition, offset)), Some(group)) = (loss.place, &loss.group) {
                 skipped.entry((partition, group)).or_insert((offset, 0)).1 += 1;

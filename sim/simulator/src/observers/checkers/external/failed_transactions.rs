@@ -3,11 +3,11 @@
 
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::Checks;
+use kafka::collections::SortedMap;
 use kafka::error::KafkaError;
 use kafka::ids::{NodeId, ProducerIdAndEpoch};
 use kafka::time::{Micros, Time, Timestamp};
 use kafka::transaction::records::TransactionState;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most timeouts that are listed, and the most refused commits. Further ones are only counted.
@@ -40,11 +40,11 @@ pub struct FailedTransactions {
     pub refused: Vec<RefusedCommit>,
     pub refused_count: u64,
     /// The start of the latest aborted transaction of each `transactional.id`.
-    aborted: BTreeMap<Arc<str>, Timestamp>,
+    aborted: SortedMap<Arc<str>, Timestamp>,
     /// For each `transactional.id` whose latest commit was refused, the producer that asked for it.
-    last_refused: BTreeMap<Arc<str>, ProducerIdAndEpoch>,
+    last_refused: SortedMap<Arc<str>, ProducerIdAndEpoch>,
     /// For each coordinator, the incarnation of its process and the revision of its latest examined change.
-    examined: BTreeMap<NodeId, (u32, u64)>,
+    examined: SortedMap<NodeId, (u32, u64)>,
 }
 
 impl FailedTransactions {

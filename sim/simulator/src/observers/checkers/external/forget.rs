@@ -5,10 +5,10 @@ use crate::observers::checkers::Checks;
 use crate::observers::checkers::ledger::{Outcome, Send};
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::history::History;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The lowest number of requests between two searches for deleted batches.
 const LEAST_REQUESTS: u64 = 4096;
@@ -44,7 +44,7 @@ impl Checks {
                 Some((committed_log.partition, start.min(committed_log.deleted)))
                     .filter(|(_, start)| *start > Offset::ZERO)
             })
-            .collect_map();
+            .collect_btree_map();
         let start = |partition| starts.get(&partition).copied().unwrap_or(Offset::ZERO);
         let gone = ledger.forget_external(now, |send| is_deleted(send, start(send.partition), history));
         for send in &gone {
@@ -68,7 +68,7 @@ impl Checks {
         }
         // Keep the CRCs of lost batches: the final check uses them to find a retried copy among deleted batches.
         let below = |send: &Send| send.batch.filter(|batch| batch.last_offset < start(send.partition));
-        let lost: BTreeSet<u32> =
+        let lost: SortedSet<u32> =
             ledger.external_sends().iter().filter_map(below).map(|batch| batch.crc).collect_set();
         for (&partition, &start) in &starts {
             let reads = &mut history.committed_log_mut(partition).reads;

@@ -45,6 +45,7 @@ use super::memory::transactions::{End, TransactionKey};
 use super::{Checks, Context, Finding};
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
+use kafka::collections::SortedMap;
 use kafka::command::OperatorError;
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, CallId, ConnectionId, NodeId, TopicPartition};
@@ -55,18 +56,18 @@ use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::list_offsets::OffsetQuery;
 use kafka::messages::{Request, Response};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// What the checkers remember about external clients.
 #[derive(Clone, Default, Debug)]
 pub(super) struct External {
     /// The unanswered requests whose responses will be checked.
-    calls: BTreeMap<(ConnectionId, CallId), Call>,
+    calls: SortedMap<(ConnectionId, CallId), Call>,
     /// The number of requests so far.
     requests: u64,
     /// For each partition whose topic was deleted, the number of requests before the latest deletion.
-    deleted_after: BTreeMap<TopicPartition, u64>,
+    deleted_after: SortedMap<TopicPartition, u64>,
     /// The groups for which an external client has committed offsets.
     groups: BTreeSet<Arc<str>>,
     writes: writes::Writes,
@@ -358,8 +359,10 @@ impl External {
 
 /// Returns the results of a response by partition. A partition that the response has twice gets `None`, because it is
 /// unknown which part of the request each of its results answers.
-fn unambiguous<T>(results: impl Iterator<Item = (TopicPartition, T)>) -> BTreeMap<TopicPartition, Option<T>> {
-    let mut by_partition = BTreeMap::new();
+fn unambiguous<T>(
+    results: impl Iterator<Item = (TopicPartition, T)>,
+) -> SortedMap<TopicPartition, Option<T>> {
+    let mut by_partition = SortedMap::new();
     for (partition, result) in results {
         by_partition.entry(partition).and_modify(|known| *known = None).or_insert(Some(result));
     }

@@ -4,9 +4,9 @@ use super::application::{ApplicationAccount, ApplicationLoss, Origin};
 use super::reports::Processed;
 use super::whereabouts::{Place, Whereabouts};
 use crate::observers::checkers::Checks;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::{Offset, Topic, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ const DELETED: &str =
     ". Retention or DeleteRecords has deleted the record, possibly before the group read it";
 
 /// The offsets that each group has skipped in a partition, because it began at the partition's end.
-pub(super) type LateStarts = BTreeMap<(Arc<str>, TopicPartition), Range<i64>>;
+pub(super) type LateStarts = SortedMap<(Arc<str>, TopicPartition), Range<i64>>;
 
 /// The comparison for one group, or for all groups together if no report names one.
 pub(super) struct Processing<'a> {
@@ -24,7 +24,7 @@ pub(super) struct Processing<'a> {
     records: &'a Whereabouts,
     processed: &'a Processed<'a>,
     /// The committed offsets of the groups, lowest first.
-    committed: BTreeMap<TopicPartition, BTreeSet<(Offset, Arc<str>)>>,
+    committed: SortedMap<TopicPartition, SortedSet<(Offset, Arc<str>)>>,
     /// For each group, the topics that it has subscribed to or has committed offsets for, except those of frameworks.
     consumed: Vec<BTreeSet<Topic>>,
 }
@@ -32,9 +32,9 @@ pub(super) struct Processing<'a> {
 impl<'a> Processing<'a> {
     pub fn new(checks: &'a Checks, records: &'a Whereabouts, processed: &'a Processed<'a>) -> Processing<'a> {
         let mut processing =
-            Processing { checks, records, processed, committed: BTreeMap::new(), consumed: Vec::new() };
+            Processing { checks, records, processed, committed: SortedMap::new(), consumed: Vec::new() };
         let subscriptions = &checks.external.application.subscriptions;
-        let groups: BTreeSet<&Arc<str>> =
+        let groups: SortedSet<&Arc<str>> =
             checks.external.groups.iter().chain(subscriptions.keys()).collect_set();
         for group in groups.into_iter().filter(|group| processed.group.is_none_or(|named| named == &***group))
         {
@@ -61,8 +61,11 @@ impl<'a> Processing<'a> {
     /// topics of their groups, or all topics if none has a processed record.
     fn inputs(&self) -> BTreeSet<Topic> {
         let (Processed { group, by_topic }, readable) = (self.processed, &self.records.readable);
-        let mut inputs: BTreeSet<Topic> =
-            readable.keys().copied().filter(|topic| by_topic.contains_key(&Some(topic.name()))).collect_set();
+        let mut inputs: BTreeSet<Topic> = readable
+            .keys()
+            .copied()
+            .filter(|topic| by_topic.contains_key(&Some(topic.name())))
+            .collect_btree_set();
         let Some(processed) = by_topic.get(&None) else { return inputs };
         if let (Some(_), [topics]) = (group, &self.consumed[..])
             && !topics.is_empty()
@@ -72,7 +75,7 @@ impl<'a> Processing<'a> {
         let own = readable.iter().filter(|(topic, _)| !self.records.of_frameworks.contains(*topic));
         let with_processed =
             own.clone().filter(|(_, ids)| ids.keys().any(|id| processed.contains_key(&**id)));
-        let with_processed: BTreeSet<Topic> = with_processed.map(|(topic, _)| *topic).collect_set();
+        let with_processed: BTreeSet<Topic> = with_processed.map(|(topic, _)| *topic).collect_btree_set();
         if with_processed.is_empty() {
             inputs.extend(own.map(|(topic, _)| *topic));
         }
@@ -123,13 +126,13 @@ impl<'a> Processing<'a> {
         let is_passed_by_any = |(partition, offset): &Place| {
             self.committed
                 .get(partition)
-                .and_then(BTreeSet::last)
+                .and_then(SortedSet::last)
                 .is_some_and(|(highest, _)| highest > offset)
         };
         let is_deleted = |(partition, offset): &Place| {
             self.checks.history.get(*partition).is_some_and(|committed_log| *offset < committed_log.deleted)
         };
-        let (mut lost, mut others) = (BTreeSet::new(), Vec::new());
+        let (mut lost, mut others) = (SortedSet::new(), Vec::new());
         for (id, places) in
             self.inputs().iter().filter_map(|topic| self.records.readable.get(topic)).flatten()
         {

@@ -6,7 +6,7 @@ use crate::observers::checkers::deletion::is_of_deleted_topic;
 use crate::observers::checkers::properties::{
     committed_read, consistent_read, end_offset_monotone, offset_unique, read_below_high_watermark,
 };
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -14,14 +14,13 @@ use kafka::log::conversion::as_in_the_log;
 use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use kafka::messages::fetch::{AbortedTransaction, FetchedPartition, IsolationLevel};
 use kafka::messages::list_offsets::ListOffsetsResponse;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// What the checkers remember about external consumers.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Reads {
     /// The latest end offset that each client has received for each partition. The key says whether the client asked
     /// for the last stable offset.
-    end_offsets: BTreeMap<(NodeId, TopicPartition, bool), EndOffset>,
+    end_offsets: SortedMap<(NodeId, TopicPartition, bool), EndOffset>,
 }
 
 /// An end offset that a client has received.
@@ -191,7 +190,7 @@ fn not_aborted<'a>(
 ) -> impl Iterator<Item = &'a RecordBatch> {
     let mut later = aborted.to_vec();
     later.shared_sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
-    let mut aborting = BTreeSet::new();
+    let mut aborting = SortedSet::new();
     batches.filter(move |batch| {
         while let Some(next) = later.pop_if(|next| next.first_offset <= batch.header.last_offset()) {
             aborting.insert(next.producer_id);

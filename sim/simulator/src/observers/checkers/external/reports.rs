@@ -1,6 +1,6 @@
 //! The ids that tests report as acknowledged or processed (`POST /report`).
 
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,22 +24,22 @@ pub struct ApplicationReport {
 }
 
 /// Values by the group or the topic that a report names. The key `None` is for the reports that name none.
-type ByName<T> = BTreeMap<Option<Box<str>>, T>;
+type ByName<T> = SortedMap<Option<Box<str>>, T>;
 
 /// How often each id was reported as processed.
-type Times = BTreeMap<Box<str>, u64>;
+type Times = SortedMap<Box<str>, u64>;
 
 /// The sum of all reports.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Reports {
     /// The acknowledged ids, by topic.
-    pub acknowledged: ByName<BTreeSet<Box<str>>>,
+    pub acknowledged: ByName<SortedSet<Box<str>>>,
     /// The processed ids, by group and then by topic. A report with an empty list `processed` also makes an entry.
     processed: ByName<ByName<Times>>,
     /// The groups that reports have named.
-    pub groups: BTreeSet<Box<str>>,
+    pub groups: SortedSet<Box<str>>,
     /// The topics that reports have named.
-    pub topics: BTreeSet<Box<str>>,
+    pub topics: SortedSet<Box<str>>,
     bytes: usize,
 }
 
@@ -48,7 +48,7 @@ pub(super) struct Processed<'a> {
     /// `None` if no report names a group, so that every group may be the application's.
     pub group: Option<&'a str>,
     /// The ids from each topic. Those under `None` may come from any topic of the group.
-    pub by_topic: BTreeMap<Option<&'a str>, BTreeMap<&'a str, u64>>,
+    pub by_topic: SortedMap<Option<&'a str>, BTreeMap<&'a str, u64>>,
 }
 
 impl ApplicationReport {
@@ -87,8 +87,8 @@ impl Reports {
 
     /// Returns the different ids that were reported as processed, or `None` if no report has that list.
     pub fn processed_ids(&self) -> Option<BTreeSet<&str>> {
-        let ids = self.processed.values().flat_map(BTreeMap::values).flat_map(BTreeMap::keys);
-        (!self.processed.is_empty()).then(|| ids.map(|id| &**id).collect_set())
+        let ids = self.processed.values().flat_map(SortedMap::values).flat_map(SortedMap::keys);
+        (!self.processed.is_empty()).then(|| ids.map(|id| &**id).collect_btree_set())
     }
 
     /// Returns what each group has processed. The ids of a report without a group count for every named group.
@@ -96,7 +96,7 @@ impl Reports {
         let named = self.groups.iter().map(|group| Some(&**group));
         named.chain(self.groups.is_empty().then_some(None)).filter_map(|group| {
             let own = group.and_then(|group| self.processed.get(&Some(group.into())));
-            let mut by_topic: BTreeMap<_, BTreeMap<&str, u64>> = BTreeMap::new();
+            let mut by_topic: SortedMap<_, BTreeMap<&str, u64>> = SortedMap::new();
             for (topic, ids) in own.into_iter().chain(self.processed.get(&None)).flatten() {
                 let sums = by_topic.entry(topic.as_deref()).or_default();
                 ids.iter().for_each(|(id, times)| *sums.entry(&**id).or_default() += times);

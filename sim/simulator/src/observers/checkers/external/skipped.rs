@@ -5,9 +5,9 @@
 
 use crate::observers::checkers::Checks;
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap, SortedSet};
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -28,20 +28,20 @@ pub struct Skipped {
 #[derive(Clone, Default, Debug)]
 pub struct Fetches {
     /// For each partition, what each client has fetched. The client `None` stands for all clients together.
-    fetched: BTreeMap<TopicPartition, BTreeMap<Option<NodeId>, Fetched>>,
+    fetched: SortedMap<TopicPartition, SortedMap<Option<NodeId>, Fetched>>,
     /// The clients that have sent a Fetch request.
     consumers: BTreeSet<NodeId>,
     /// The clients that have joined each group or committed its offsets.
-    clients_of: BTreeMap<Arc<str>, BTreeSet<NodeId>>,
+    clients_of: SortedMap<Arc<str>, BTreeSet<NodeId>>,
 }
 
 /// What one client has fetched from one partition.
 #[derive(Clone, Default, Debug)]
 struct Fetched {
     /// The end of each range of offsets, by its start. No two ranges touch.
-    ranges: BTreeMap<i64, i64>,
+    ranges: SortedMap<i64, i64>,
     /// The end offsets that the client has received before it had fetched up to them.
-    end_offsets: BTreeSet<i64>,
+    end_offsets: SortedSet<i64>,
 }
 
 impl Fetched {

@@ -8,10 +8,11 @@ use crate::observers::checkers::audit::{Audit, RecordFate};
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A partition and an offset in it.
 pub type Place = (TopicPartition, Offset);
@@ -23,14 +24,14 @@ pub(super) type OnDisk<'a> = &'a dyn Fn(NodeId, TopicPartition) -> Vec<RecordBat
 #[derive(Default)]
 pub(super) struct Whereabouts {
     /// The records that consumers have to process, or had to before retention deleted them.
-    pub readable: BTreeMap<Topic, BTreeMap<Box<str>, BTreeSet<Place>>>,
+    pub readable: SortedMap<Topic, SortedMap<Box<str>, SortedSet<Place>>>,
     /// The records that are not committed yet, unavailable, or deleted on purpose. Each id has its topics, where they
     /// are known.
-    elsewhere: BTreeMap<Box<str>, BTreeSet<Option<Topic>>>,
+    elsewhere: SortedMap<Box<str>, SortedSet<Option<Topic>>>,
     /// The acknowledged records that Kafka has lost, with the cause.
-    lost: BTreeMap<Box<str>, Vec<(Place, String)>>,
+    lost: SortedMap<Box<str>, Vec<(Place, String)>>,
     /// The records whose transaction was aborted.
-    aborted: BTreeMap<Box<str>, BTreeSet<Place>>,
+    aborted: SortedMap<Box<str>, SortedSet<Place>>,
     /// The topics that Kafka Streams or Kafka Connect keeps for itself.
     pub of_frameworks: BTreeSet<Topic>,
 }
@@ -127,7 +128,7 @@ impl Checks {
         on_disk: OnDisk<'_>,
     ) -> Whereabouts {
         let (application, mut records) = (&self.external.application, Whereabouts::default());
-        let mut topics = BTreeSet::new();
+        let mut topics = SortedSet::new();
         for committed_log in self.history.committed_logs() {
             if !is_internal(committed_log.partition.topic.name()) {
                 topics.insert(committed_log.partition.topic);

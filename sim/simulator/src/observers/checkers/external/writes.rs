@@ -9,6 +9,7 @@ use crate::observers::checkers::memory::transactions::TransactionKey;
 use crate::observers::checkers::properties::{
     acked_durable, exactly_once_append, fenced_producer, offset_unique, producer_order,
 };
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::{BrokerId, ConnectionId, NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordSet};
@@ -17,16 +18,15 @@ use kafka::log::records::TRANSACTIONAL;
 use kafka::messages::Response;
 use kafka::messages::produce::{Acks, ProduceOutcome, ProduceRequest};
 use kafka::time::Time;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What the checkers remember about external producers.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Writes {
     /// The latest acknowledged batch of each writer in each partition, with its base sequence.
-    latest: BTreeMap<Writer, BTreeMap<TopicPartition, (i32, BatchInfo)>>,
+    latest: SortedMap<Writer, SortedMap<TopicPartition, (i32, BatchInfo)>>,
     /// For each `transactional.id`, the producer that has acquired it most recently, and that producer's client node.
-    owners: BTreeMap<Arc<str>, (ProducerIdAndEpoch, NodeId)>,
+    owners: SortedMap<Arc<str>, (ProducerIdAndEpoch, NodeId)>,
 }
 
 /// The batches whose order Kafka guarantees: those of one idempotent producer, or else those of one connection.

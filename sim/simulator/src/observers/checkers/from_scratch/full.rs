@@ -37,27 +37,27 @@ use crate::observers::checkers::properties::{
 };
 use crate::observers::checkers::{Checks, Context, Finding};
 use kafka::broker::replica::view::Role;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Tests verify the checkers by recomputing their results from scratch. This is the number of events between two
 /// recomputations for all partitions. In between, only changed partitions are recomputed.
 const ALL_EVERY: u64 = 32;
 
 /// A set of violations, each a property name and an offset.
-type Broken = BTreeSet<(&'static str, Offset)>;
+type Broken = SortedSet<(&'static str, Offset)>;
 
 /// Tests verify the property checkers by recomputing their results from scratch. This is the state that the
 /// recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
     comparisons: u64,
-    before: BTreeMap<(TopicPartition, NodeId), Before>,
+    before: SortedMap<(TopicPartition, NodeId), Before>,
     /// The broker that appended records as leader in each leader epoch of a partition. The key includes the topic id to
     /// tell a recreated topic from the deleted one. In KRaft mode, replicas of both can exist at once.
-    appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
+    appenders: SortedMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
     /// The partitions in which, as of the last event, the settings allow data loss (for example, because of an unclean
     /// election).
     excused: BTreeSet<TopicPartition>,
@@ -94,7 +94,7 @@ impl Full {
     ) {
         self.comparisons += 1;
         let mut partitions: BTreeSet<TopicPartition> =
-            observed.marks.iter().map(|(_, partition)| *partition).collect_set();
+            observed.marks.iter().map(|(_, partition)| *partition).collect_btree_set();
         partitions.extend(fresh.iter().map(|finding| finding.partition));
         if self.comparisons.is_multiple_of(ALL_EVERY) || !observed.lives.is_empty() {
             partitions.extend(checks.history.partitions());

@@ -18,12 +18,12 @@ use crate::observers::checkers::properties::{
     offset_unique, producer_order, read_below_high_watermark, reset_for_cause, start_is_told,
 };
 use kafka::broker::replica::view::Role;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// What one consumer has read from one partition. The three values are:
 ///
@@ -39,26 +39,26 @@ type ReaderState = (Offset, (Offset, LeaderEpoch, u32), bool);
 pub(in crate::observers::checkers) struct ClientResults {
     deliveries: Vec<(NodeId, Delivery)>,
     /// The reads of each consumer in each partition since its last seek, assignment or reset.
-    given: BTreeMap<(NodeId, TopicPartition), ReadHistory>,
+    given: SortedMap<(NodeId, TopicPartition), ReadHistory>,
     /// The offsets at which a consumer skipped a committed record.
-    gaps: BTreeSet<(TopicPartition, Offset)>,
+    gaps: SortedSet<(TopicPartition, Offset)>,
     /// The offsets at which a consumer read a record that should not exist: the record's `send()` call had failed with
     /// an error that guarantees that nothing was written.
-    refused: BTreeSet<(TopicPartition, Offset)>,
+    refused: SortedSet<(TopicPartition, Offset)>,
     /// The offsets at which a `read_committed` consumer read a record that was not committed.
-    uncommitted: BTreeSet<(TopicPartition, Offset)>,
+    uncommitted: SortedSet<(TopicPartition, Offset)>,
     /// For each consumer and each partition from which it has received records: the consumer's position, and the last
     /// batch that it read.
-    positions: BTreeMap<(NodeId, TopicPartition), ReaderState>,
+    positions: SortedMap<(NodeId, TopicPartition), ReaderState>,
     /// The initial positions of consumers that skipped the first records of a partition. Each position is above the log
     /// start offset of every replica.
-    late_starts: BTreeSet<(TopicPartition, Offset)>,
+    late_starts: SortedSet<(TopicPartition, Offset)>,
     /// The offsets at which a consumer's position was reset unnecessarily. A reset is unnecessary if the old position
     /// was still valid in the log of every leader of the partition.
-    unjustified_resets: BTreeSet<(TopicPartition, Offset)>,
+    unjustified_resets: SortedSet<(TopicPartition, Offset)>,
     /// The violations that the checkers reported in topics that have since been deleted. Tests cannot recompute these
     /// violations, because the logs of those topics are gone.
-    of_deleted_topics: BTreeSet<(&'static str, TopicPartition, Offset)>,
+    of_deleted_topics: SortedSet<(&'static str, TopicPartition, Offset)>,
 }
 
 #[derive(Clone, Default)]
@@ -345,7 +345,7 @@ impl ClientResults {
             }
             _ => None,
         });
-        let failed: BTreeMap<_, _> = failed.collect_map();
+        let failed: SortedMap<_, _> = failed.collect_map();
         for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
             if definite_error::is_refused(batch, *partition, &failed, &checks.ledger).is_some() {
                 self.refused.insert((*partition, batch.header.base_offset));
@@ -367,11 +367,11 @@ impl ClientResults {
             let lossless = committed_log.unclean.is_none()
                 && committed_log.lost.is_empty()
                 && !excused.contains(&partition);
-            let agree = |property: &'static str, mut again: BTreeSet<Offset>, exactly: bool| {
+            let agree = |property: &'static str, mut again: SortedSet<Offset>, exactly: bool| {
                 let is_current =
                     |offset: &Offset| !self.of_deleted_topics.contains(&(property, partition, *offset));
                 again.retain(is_current);
-                let found: BTreeSet<Offset> = checks
+                let found: SortedSet<Offset> = checks
                     .found
                     .iter()
                     .filter(|(name, of, _)| *name == property && *of == partition)
@@ -390,7 +390,7 @@ impl ClientResults {
             agree(offset_unique::INFO.name, differing(&reads, partition), lossless);
             agree(consistent_read::INFO.name, read_and_lost(&reads, committed_log), true);
             agree(end_offset_monotone::INFO.name, self.ends_that_went_back(partition), lossless);
-            let of_this = |all: &BTreeSet<(TopicPartition, Offset)>| -> BTreeSet<Offset> {
+            let of_this = |all: &SortedSet<(TopicPartition, Offset)>| -> SortedSet<Offset> {
                 all.iter().filter(|(of, _)| *of == partition).map(|(_, offset)| *offset).collect_set()
             };
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
@@ -449,8 +449,8 @@ impl ClientResults {
         reads
     }
 
-    fn above_high_watermark(&self, of: TopicPartition) -> BTreeSet<Offset> {
-        let mut broken = BTreeSet::new();
+    fn above_high_watermark(&self, of: TopicPartition) -> SortedSet<Offset> {
+        let mut broken = SortedSet::new();
         for (_, delivery) in &self.deliveries {
             if let Delivery::Polled { partition, batches, high_watermark, .. } = delivery
                 && *partition == of
@@ -462,9 +462,9 @@ impl ClientResults {
         broken
     }
 
-    fn ends_that_went_back(&self, of: TopicPartition) -> BTreeSet<Offset> {
-        let mut last: BTreeMap<NodeId, Offset> = BTreeMap::new();
-        let mut broken = BTreeSet::new();
+    fn ends_that_went_back(&self, of: TopicPartition) -> SortedSet<Offset> {
+        let mut last: SortedMap<NodeId, Offset> = SortedMap::new();
+        let mut broken = SortedSet::new();
         for (node, delivery) in &self.deliveries {
             if let Delivery::EndOffset { partition, offset, .. } = delivery
                 && *partition == of
@@ -478,9 +478,9 @@ impl ClientResults {
 
     /// Returns the offsets of the reordered records. Each acknowledged record is compared with the same producer's
     /// previously acknowledged records. It is reordered if the order in the log differs from the order of sending.
-    fn out_of_order(&self, of: TopicPartition, checks: &Checks) -> BTreeSet<Offset> {
+    fn out_of_order(&self, of: TopicPartition, checks: &Checks) -> SortedSet<Offset> {
         let mut acked = Vec::new();
-        let mut broken = BTreeSet::new();
+        let mut broken = SortedSet::new();
         for (node, delivery) in &self.deliveries {
             let Delivery::Acked { send, partition, base_offset: Some(offset), .. } = delivery else {
                 continue;
@@ -502,9 +502,9 @@ impl ClientResults {
 
 /// Returns the offsets at which consumers read conflicting batches: a batch whose offsets overlap those of a different
 /// batch that was read earlier.
-fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
-    let mut seen: BTreeMap<Offset, (Offset, u32)> = BTreeMap::new();
-    let mut broken = BTreeSet::new();
+fn differing(reads: &Reads, of: TopicPartition) -> SortedSet<Offset> {
+    let mut seen: SortedMap<Offset, (Offset, u32)> = SortedMap::new();
+    let mut broken = SortedSet::new();
     for (_, base, last, crc) in reads.iter().filter(|(partition, ..)| *partition == of) {
         if seen.get(base) == Some(&(*last, *crc)) {
             continue;
@@ -524,7 +524,7 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
 
 /// Returns the offsets of the committed batches that were lost after a consumer had read them. Losses that the settings
 /// allow are omitted.
-fn read_and_lost(reads: &Reads, committed_log: &CommittedLog) -> BTreeSet<Offset> {
+fn read_and_lost(reads: &Reads, committed_log: &CommittedLog) -> SortedSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
             (*partition, *base, *crc) == (committed_log.partition, batch.base_offset, batch.crc)

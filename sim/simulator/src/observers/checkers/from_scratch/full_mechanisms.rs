@@ -11,23 +11,23 @@ use crate::observers::checkers::properties::{
 };
 use crate::observers::checkers::{Checks, Finding};
 use kafka::broker::replica::view::{ReplicaView, Role};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Test-only state for a second, independent check of each change to a replica, which verifies the regular checkers. It
 /// holds the previous state of every replica and broker, for comparison after the next event.
 #[derive(Clone, Default)]
 pub(in crate::observers::checkers) struct Mechanisms {
-    held: BTreeMap<(TopicPartition, NodeId), ReplicaCopy>,
+    held: SortedMap<(TopicPartition, NodeId), ReplicaCopy>,
     /// For each broker: which run of its process (incarnation) was last observed, and how many requests from the
     /// controller it had applied by then.
-    orders: BTreeMap<NodeId, (u32, u64)>,
+    orders: SortedMap<NodeId, (u32, u64)>,
     /// For each partition and broker, the latest leader epoch in which the broker was unassigned. A broker that a
     /// reassignment is removing counts as unassigned. Used to detect replicas that a stale StopReplica request has
     /// deleted.
-    out: BTreeMap<(TopicPartition, BrokerId), LeaderEpoch>,
+    out: SortedMap<(TopicPartition, BrokerId), LeaderEpoch>,
 }
 
 /// A copy of a replica's state, taken when the replica last changed.
@@ -48,7 +48,7 @@ struct ReplicaCopy {
 
 /// A set of property violations. Each entry has the name of the violated property and, where applicable, the partition
 /// and the offset of the violation.
-type Broken = BTreeSet<(&'static str, Option<TopicPartition>, Option<Offset>)>;
+type Broken = SortedSet<(&'static str, Option<TopicPartition>, Option<Offset>)>;
 
 impl Mechanisms {
     /// Forgets a deleted partition, so that its replicas are not compared with those of a new topic.
@@ -195,7 +195,7 @@ impl Mechanisms {
         nodes: &Nodes,
         broken: &mut Broken,
     ) {
-        let mut bytes = BTreeMap::new();
+        let mut bytes = SortedMap::new();
         for batch in batches {
             bytes.entry((batch.crc, batch.size, batch.max_timestamp)).or_insert_with(Vec::new).push(*batch);
         }

@@ -9,21 +9,21 @@ use crate::observers::checkers::properties::{
     committed_metadata, one_quorum_leader, quorum_high_watermark, unfenced_isr,
 };
 use crate::observers::checkers::{Checks, Finding};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::metadata::image::MetadataImage;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Test-only state for a second, independent check of the KRaft metadata quorum, which verifies the regular checkers.
 /// It holds the quorum leaders, committed batches and fenced ISR members that were observed so far.
 #[derive(Clone, Default)]
 pub(in crate::observers::checkers) struct Quorum {
-    leaders: BTreeMap<LeaderEpoch, BTreeSet<NodeId>>,
+    leaders: SortedMap<LeaderEpoch, BTreeSet<NodeId>>,
     /// The leader epoch and CRC of each committed batch of the KRaft metadata log, keyed by the batch's base offset.
-    committed: BTreeMap<Offset, (LeaderEpoch, u32)>,
+    committed: SortedMap<Offset, (LeaderEpoch, u32)>,
     /// The epoch and high watermark of the most recent KRaft quorum leader that has committed metadata records.
     newest: (LeaderEpoch, Offset),
-    fenced_in_isr: BTreeSet<(TopicPartition, BrokerId)>,
+    fenced_in_isr: SortedSet<(TopicPartition, BrokerId)>,
 }
 
 impl Quorum {
@@ -76,7 +76,7 @@ impl Quorum {
         if epoch < self.newest.0 {
             return;
         }
-        let held: BTreeMap<Offset, (LeaderEpoch, u32)> =
+        let held: SortedMap<Offset, (LeaderEpoch, u32)> =
             log.batches().iter().map(|batch| (batch.base_offset, (batch.epoch, batch.crc))).collect_map();
         let is_lost = |(offset, batch): &(&Offset, &(LeaderEpoch, u32))| {
             **offset >= log.start_offset() && held.get(*offset) != Some(*batch)
@@ -95,7 +95,7 @@ impl Quorum {
 
     /// Returns the fenced brokers that are in an ISR. Uses the metadata of the controller that has read furthest in the
     /// committed metadata log.
-    fn fenced_members(&self, nodes: &Nodes) -> BTreeSet<(TopicPartition, BrokerId)> {
+    fn fenced_members(&self, nodes: &Nodes) -> SortedSet<(TopicPartition, BrokerId)> {
         let known = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
         let Some(newest) = known.map(|(controller, _)| controller).max_by_key(|it| it.committed_to()) else {
             return self.fenced_in_isr.clone();
@@ -108,7 +108,7 @@ impl Quorum {
         }
         let image: &MetadataImage = newest.committed();
         let fenced = |member: &BrokerId| image.brokers.get(member).is_none_or(|broker| broker.fenced);
-        let mut fenced_in_isr = BTreeSet::new();
+        let mut fenced_in_isr = SortedSet::new();
         for (_, partition, state) in image.partitions() {
             let is_last = state.isr.len() == 1 && !state.has_leader();
             let members = state.isr.iter().copied().filter(|member| !is_last && fenced(member));

@@ -4,16 +4,16 @@
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::properties::{eligible_isr, isr_subset, one_active_controller};
 use crate::observers::checkers::{Checks, Finding};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::zookeeper::znode::{PartitionState, ZnodeData, topic_path};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// A copy of each partition's state (leader, leader epoch and ISR) after the last event. Tests compare the next state
 /// with this copy.
 #[derive(Clone, Default)]
 pub(in crate::observers::checkers) struct States {
-    before: BTreeMap<TopicPartition, PartitionState>,
+    before: SortedMap<TopicPartition, PartitionState>,
     /// For each partition, the replicas that a reassignment is adding. If the reassignment is cancelled, its new
     /// replicas stay in this list until they leave the ISR.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
@@ -34,7 +34,7 @@ impl States {
         fresh: &[Finding],
     ) {
         let agreed = nodes.control_plane();
-        let mut broken = BTreeSet::new();
+        let mut broken = SortedSet::new();
         for partition in agreed.partitions() {
             let (now, _) =
                 agreed.partition_state(partition).expect("the controller has a state for the partition");
@@ -68,8 +68,8 @@ impl States {
         }
         for property in [ONE, ELIGIBLE, SUBSET].into_iter().filter(|property| checks.in_force(property)) {
             let found = fresh.iter().filter(|finding| finding.property == property);
-            let found: BTreeSet<_> = found.map(|finding| (property, finding.partition)).collect_set();
-            let again: BTreeSet<_> =
+            let found: SortedSet<_> = found.map(|finding| (property, finding.partition)).collect_set();
+            let again: SortedSet<_> =
                 broken.iter().copied().filter(|(name, _)| *name == property).collect_set();
             // A violation of `isr-subset` can last for several events. The checker reports it only in the first one.
             let agree = if property == SUBSET { found.is_subset(&again) } else { found == again };

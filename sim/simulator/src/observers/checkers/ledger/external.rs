@@ -6,13 +6,12 @@
 use super::{Ledger, Order, Outcome, Send};
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::memory::shared_list::SharedList;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The lowest id of an external client's batch. The `send()` calls of simulated producers have lower ids.
@@ -30,7 +29,7 @@ pub(super) struct ExternalSends {
     /// The acknowledged batches, sorted by id.
     pub sends: SharedList<Send>,
     /// The batches that may still be appended or retried, by partition and CRC.
-    attempts: BTreeMap<(u32, TopicPartition), Attempts>,
+    attempts: SortedMap<(u32, TopicPartition), Attempts>,
 }
 
 /// The Produce requests in which external clients have sent the same bytes to one partition.

@@ -68,7 +68,7 @@ impl CommittedLog {
     pub(super) fn excuse_of(&self, batch: &BatchInfo, minimum: usize) -> Option<Declared> {
         let by_power = || {
             let lost = self.drops.iter().filter(|drop| drop.by_loss && drop.batch == *batch);
-            let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect_set();
+            let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect_btree_set();
             self.exceeds_guarantee(&machines, minimum).then_some(Declared::PowerLoss)
         };
         self.declared_of(minimum).or_else(by_power)

@@ -10,11 +10,11 @@ use super::committed_log::{Log, Seen};
 use super::contents::{Content, Held, with_markers};
 use super::shared_list::SharedList;
 use bytes::Bytes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{LeaderEpoch, NodeId, Offset};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::{Micros, Time, Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Why retention or compaction removed a record from a broker's log.
@@ -108,18 +108,18 @@ pub struct CleanupHistory {
     /// delete segments above the high watermark (KAFKA-5634). The simulator calls this rule `retention-bound`.
     pub expired_uncommitted: SharedList<BatchInfo>,
     /// Each replica's log as it is on disk, after compaction. Empty unless the partition is or was compacted.
-    pub stored: BTreeMap<NodeId, Stored>,
+    pub stored: SortedMap<NodeId, Stored>,
     /// Maps each batch that a log cleaner has rewritten to the original batch that the leader appended.
-    pub originals: BTreeMap<BatchInfo, BatchInfo>,
+    pub originals: SortedMap<BatchInfo, BatchInfo>,
     /// The original batches that compaction has changed on any replica. The value is true if compaction has removed the
     /// whole batch on some replica.
-    pub cleaned: BTreeMap<BatchInfo, bool>,
+    pub cleaned: SortedMap<BatchInfo, bool>,
     /// The decoded contents of batches, both as the leader appended them and as a log cleaner rewrote them.
-    pub contents: BTreeMap<BatchInfo, Arc<Content>>,
+    pub contents: SortedMap<BatchInfo, Arc<Content>>,
     /// The records that compaction has removed on any replica, by offset and CRC of the original batch.
-    pub compacted: BTreeMap<(Offset, u32), Removal>,
+    pub compacted: SortedMap<(Offset, u32), Removal>,
     /// The offsets of the tombstones that have expired on any replica, by key.
-    pub expired_tombstones: BTreeMap<Bytes, Vec<Offset>>,
+    pub expired_tombstones: SortedMap<Bytes, Vec<Offset>>,
     /// The records that compaction removed because of an uncommitted later record with the same key. If that later
     /// record is truncated, the key loses its value.
     pub at_risk: Vec<AtRisk>,
@@ -261,7 +261,7 @@ impl CleanupHistory {
 
     /// Forgets the batches below `offset` that retention has deleted, except the last one and those with a CRC in
     /// `needed`.
-    pub fn forget_expired_below(&mut self, offset: Offset, needed: &BTreeSet<u32>) {
+    pub fn forget_expired_below(&mut self, offset: Offset, needed: &SortedSet<u32>) {
         let is_below = |old: &Expired| old.base_offset + i64::from(old.records) <= offset;
         let count = self.expired.iter().take_while(|old| is_below(old)).count().saturating_sub(1);
         let earlier = self.expired.iter().take(count).filter(|old| needed.contains(&old.crc));

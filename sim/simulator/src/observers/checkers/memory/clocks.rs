@@ -7,9 +7,9 @@
 //! The checks do not use a clock that has jumped back or that drifts. Such a clock may once have shown a later time
 //! than it shows now.
 
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::time::{Time, Timestamp};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The virtual time of a forward jump of a wall clock, and its size in milliseconds.
@@ -24,7 +24,7 @@ pub struct Clocks {
     changed: Vec<NodeId>,
     /// For each node whose wall clock was changed, the times and sizes of the clock's forward jumps. The value is
     /// `None` if the clock was set back or runs at a different speed.
-    jumps: Arc<BTreeMap<NodeId, Option<Vec<Jump>>>>,
+    jumps: Arc<SortedMap<NodeId, Option<Vec<Jump>>>>,
     /// The furthest that any wall clock has been ahead of virtual time, in milliseconds. Measured each time a clock is
     /// changed.
     largest_lead: i64,

@@ -3,12 +3,12 @@
 //! The checkers judge compaction by these contents, and never by what the log cleaner reports.
 
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::ids::Offset;
 use kafka::log::batch::{RecordBatch, crc32c};
 use kafka::log::partition_log::BatchInfo;
 use kafka::log::records::{CONTROL, ControlRecord, DELETE_HORIZON, Record};
 use kafka::time::{Time, Timestamp};
-use std::collections::BTreeMap;
 
 /// The contents of a batch in a compacted log, as far as the compaction checks need them.
 #[derive(Clone, Debug)]
@@ -139,7 +139,7 @@ pub(in crate::observers::checkers) fn with_markers<'a>(
 ) -> Vec<Held<'a>> {
     let mut log: Vec<Held<'a>> =
         log.map(|(original, content)| Held { original, content, ended_by: None }).collect();
-    let mut next_marker = BTreeMap::new();
+    let mut next_marker = SortedMap::new();
     for held in log.iter_mut().rev() {
         if let Some(marker) = held.content.marker {
             next_marker.insert(held.content.producer, (held.original.base_offset, marker));

@@ -5,16 +5,16 @@
 
 use super::cleanup::CleanupHistory;
 use super::committed_log::CommittedLog;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The batches that each partition of a deleted topic had before the deletion.
 #[derive(Clone, Default, Debug)]
 pub(in crate::observers::checkers) struct DeletedTopics {
-    partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
+    partitions: SortedMap<TopicPartition, Arc<DeletedPartition>>,
 }
 
 /// The batches that any replica of a deleted partition had. If topics with the same name were deleted several times,
@@ -22,7 +22,7 @@ pub(in crate::observers::checkers) struct DeletedTopics {
 #[derive(Clone, Default, Debug)]
 pub(in crate::observers::checkers) struct DeletedPartition {
     /// The base offset and CRC of every batch.
-    batches: BTreeSet<(Offset, u32)>,
+    batches: SortedSet<(Offset, u32)>,
     /// The highest log end offset of any replica of the deleted partition.
     pub end: Offset,
     /// An upper bound for the time at which the last record was appended to the deleted partition.

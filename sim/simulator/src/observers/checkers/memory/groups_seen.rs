@@ -11,7 +11,7 @@ use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::Context;
 use crate::observers::checkers::properties::{committed_group_state, coordinator_loads};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::consumer::member::Member;
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
@@ -19,7 +19,6 @@ use kafka::group::partition_for;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::PartitionLog;
 use kafka::time::{Time, Timestamp};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The observed state of one consumer group.
@@ -32,12 +31,12 @@ pub struct GroupSeen {
     /// The time at which the checkers first observed the consumer group's current generation.
     pub since: Time,
     /// The committed offset of each partition, and the time of its last change.
-    pub committed: BTreeMap<TopicPartition, (Offset, Time)>,
+    pub committed: SortedMap<TopicPartition, (Offset, Time)>,
     /// The committed offset of each partition according to the group's latest coordinator.
-    pub stored: BTreeMap<TopicPartition, StoredOffset>,
+    pub stored: SortedMap<TopicPartition, StoredOffset>,
     /// The group members to which each partition is assigned in the group's current generation. Empty until that
     /// generation has an assignment.
-    pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
+    pub owners: SortedMap<TopicPartition, Vec<Owner>>,
     /// The offset in the group's `__consumer_offsets` partition at which the group's latest partition assignment
     /// (`owners`) took effect.
     pub owners_from: Offset,
@@ -107,9 +106,9 @@ impl GroupSeen {
             first: at,
             generation: -1,
             since: at,
-            committed: BTreeMap::new(),
-            stored: BTreeMap::new(),
-            owners: BTreeMap::new(),
+            committed: SortedMap::new(),
+            stored: SortedMap::new(),
+            owners: SortedMap::new(),
             owners_from: Offset::ZERO,
             assignment_version: None,
             committed_version: None,
@@ -132,12 +131,12 @@ impl GroupSeen {
         if self.generation != generation {
             self.assignment_version = None;
             (self.generation, self.since) = (generation, at);
-            (self.owners, self.owners_from) = (BTreeMap::new(), Offset(i64::MAX));
+            (self.owners, self.owners_from) = (SortedMap::new(), Offset(i64::MAX));
         }
         if (view.consumer.is_some() || group.state == GroupState::Stable)
             && self.assignment_version.replace(assignment_version) != Some(assignment_version)
         {
-            let mut owners = BTreeMap::<_, Vec<_>>::new();
+            let mut owners = SortedMap::<_, Vec<_>>::new();
             for member in view.members() {
                 let owner = Owner::of(member.instance, member.client);
                 for partition in view.partitions_of(member.id) {
@@ -203,13 +202,13 @@ pub(super) type Coordinator = (LeaderEpoch, NodeId, u32);
 /// The observed state of all consumer groups.
 #[derive(Clone, Default, Debug)]
 pub struct GroupsSeen {
-    groups: Arc<BTreeMap<Arc<str>, GroupSeen>>,
-    coordinators: Arc<BTreeMap<i32, Coordinator>>,
+    groups: Arc<SortedMap<Arc<str>, GroupSeen>>,
+    coordinators: Arc<SortedMap<i32, Coordinator>>,
     /// For each partition of `__consumer_offsets`: the last observed coordinator, and the version of its groups.
-    observed: Arc<BTreeMap<i32, (Coordinator, u64)>>,
+    observed: Arc<SortedMap<i32, (Coordinator, u64)>>,
     /// The partitions of `__consumer_offsets` whose latest coordinator had uncommitted writes when it was last
     /// observed.
-    uncommitted: std::collections::BTreeSet<i32>,
+    uncommitted: SortedSet<i32>,
     /// The (consumer group, partition) pairs whose committed offset may have changed in the last observed change of a
     /// `__consumer_offsets` partition.
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,

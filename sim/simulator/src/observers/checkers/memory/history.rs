@@ -15,12 +15,13 @@ use crate::base::nodes::{NodeSlot, Nodes, Process, Status};
 use crate::observers::checkers::properties::restart_keeps;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
 use kafka::zookeeper::znode::{ZnodeData, topic_path};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Describes how one event changed a replica of a partition: for example its log, its role or its ISR.
@@ -73,13 +74,13 @@ pub struct History {
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
     /// The names of all topics that an operator has asked to delete during the run. In KRaft mode, each name maps to
     /// the id of the most recent topic with that name.
-    to_delete: BTreeMap<Topic, Option<TopicId>>,
+    to_delete: SortedMap<Topic, Option<TopicId>>,
     /// The partitions for which an external client has requested an unclean election that may still happen. `None`
     /// stands for all partitions. Each entry has the number of such requests.
-    unclean_requests: BTreeMap<Option<TopicPartition>, u64>,
+    unclean_requests: SortedMap<Option<TopicPartition>, u64>,
     /// The followers whose log directory has failed since they were last observed. The failure may have interrupted a
     /// truncation, so their logs may be shorter than observed.
-    failed_followers: BTreeSet<(NodeId, TopicPartition)>,
+    failed_followers: SortedSet<(NodeId, TopicPartition)>,
     /// The batches that were in the logs of topics that have since been deleted.
     pub(in crate::observers::checkers) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.

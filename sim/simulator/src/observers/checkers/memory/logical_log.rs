@@ -13,6 +13,7 @@
 use super::cleanup::{CleanupHistory, Removal, RemovalCause, Stored, first_at};
 use super::committed_log::{CommittedLog, Log, Seen, find, holding};
 use kafka::broker::replica::view::ReplicaView;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -20,7 +21,6 @@ use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ pub(in crate::observers::checkers) enum Task {
 
 /// What retention and compaction have done to all partitions.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct CleanupHistories {
+pub struct CleanupHistories {
     partitions: PartitionMap<Arc<CleanupHistory>>,
     /// The changes to replicas that the current event has made, and that have not been checked yet.
     pub tasks: Vec<(NodeId, TopicPartition, Task)>,
@@ -436,8 +436,8 @@ fn replace(seen: &mut Seen, new: Vec<BatchInfo>, start: Offset) -> (usize, Vec<B
 }
 
 /// Returns, for each record key, the highest offset below `end` at which a record with that key was written.
-fn last_offsets_of_keys(cleanup: &CleanupHistory, end: Offset) -> BTreeMap<&[u8], Offset> {
-    let mut last = BTreeMap::new();
+fn last_offsets_of_keys(cleanup: &CleanupHistory, end: Offset) -> SortedMap<&[u8], Offset> {
+    let mut last = SortedMap::new();
     for entry in
         cleanup.contents.values().flat_map(|content| &content.records).filter(|entry| entry.offset < end)
     {
@@ -449,7 +449,11 @@ fn last_offsets_of_keys(cleanup: &CleanupHistory, end: Offset) -> BTreeMap<&[u8]
 }
 
 /// Returns whether compaction could have removed all records of a batch, given as the leader originally appended it.
-fn is_removable(batch: &BatchInfo, cleanup: &CleanupHistory, last_offsets: &BTreeMap<&[u8], Offset>) -> bool {
+fn is_removable(
+    batch: &BatchInfo,
+    cleanup: &CleanupHistory,
+    last_offsets: &SortedMap<&[u8], Offset>,
+) -> bool {
     let Some(content) = cleanup.contents.get(batch) else { return false };
     batch.is_transactional
         || content.records.iter().all(|entry| {

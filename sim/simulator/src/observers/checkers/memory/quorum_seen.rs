@@ -6,18 +6,19 @@
 use super::shared_list::SharedList;
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::Nodes;
+use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::raft::client::RaftClient;
 use kafka::raft::quorum_state::Role;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The observed state of the metadata quorum.
 #[derive(Clone, Default, Debug)]
 pub struct QuorumSeen {
     /// The first controller that led the metadata quorum in each epoch.
-    pub leaders: Arc<BTreeMap<LeaderEpoch, NodeId>>,
+    pub leaders: Arc<SortedMap<LeaderEpoch, NodeId>>,
     /// The batches of the metadata log that quorum leaders have committed.
     pub committed: SharedList<BatchInfo>,
     /// The high watermark of the metadata log, according to the most recent KRaft quorum leader. The `epoch` field
@@ -31,7 +32,7 @@ pub struct QuorumSeen {
     /// The controllers whose disk was damaged and that have not yet fetched all committed records again.
     damaged: Arc<BTreeSet<NodeId>>,
     /// The last observed state of each controller that has led the metadata quorum.
-    last: Arc<BTreeMap<NodeId, LeaderState>>,
+    last: Arc<SortedMap<NodeId, LeaderState>>,
 }
 
 /// The last observed state of a quorum leader: the incarnation of its process, its epoch and its high watermark.

@@ -5,9 +5,9 @@
 //! checked, so `deleted` falls to the first such offset. Other replicas may still have the earlier log start offset.
 
 use super::committed_log::{CommittedLog, Deletion, find};
+use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The election of a leader that lacked records which another replica had deleted.
@@ -29,7 +29,7 @@ impl Reuse {
 /// The elections in which a leader was allowed to lack records, by partition. The offsets of an election are empty
 /// until a replica deletes records that the leader lacks, which a deposed leader can still do afterwards.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct ReusedOffsets(BTreeMap<TopicPartition, Vec<Reuse>>);
+pub(crate) struct ReusedOffsets(SortedMap<TopicPartition, Vec<Reuse>>);
 
 impl ReusedOffsets {
     /// Returns the reuses of a partition, oldest first.

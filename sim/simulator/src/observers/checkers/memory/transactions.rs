@@ -18,7 +18,7 @@ use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
 use crate::observers::checkers::ledger::FIRST_EXTERNAL;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::{ClientError, SendId, TransactionCall, TransactionCommand};
 use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
@@ -141,32 +141,32 @@ pub struct Input {
 type ResultKey = (Topic, String);
 
 /// The input records of consume-transform-produce applications, by the topic and the value of their output record.
-pub(in crate::observers::checkers) type Inputs = BTreeMap<ResultKey, BTreeSet<Input>>;
+pub(in crate::observers::checkers) type Inputs = SortedMap<ResultKey, SortedSet<Input>>;
 
 /// All transactions of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Transactions {
-    applications: Arc<BTreeMap<NodeId, Application>>,
+    applications: Arc<SortedMap<NodeId, Application>>,
     all: Arc<Vec<Transaction>>,
-    of_send: Arc<BTreeMap<SendId, usize>>,
+    of_send: Arc<SortedMap<SendId, usize>>,
     /// Finds a transactional `send()` call by its topic and by the value of its first record (`RecordName`). If several
     /// calls have the same topic and value, the map holds the last one.
-    named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
+    named: Arc<SortedMap<(Topic, RecordName), SendId>>,
     /// The `send()` calls that a producer made after another producer had taken over its `transactional.id`. Each call
     /// is stored with the producer that took over the id.
-    sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
+    sends_after_takeover: Arc<SortedMap<SendId, NodeId>>,
     pub(in crate::observers::checkers) inputs: Arc<Inputs>,
     /// The input records that need no output record, because the input or output topic was deleted. This applies to
     /// consume-transform-produce applications.
     ///
     /// Each record is stored with the value that `deletions` had when the record was added. That value distinguishes it
     /// from an identical record at the same offset of a recreated topic.
-    pub(in crate::observers::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
+    pub(in crate::observers::checkers) deleted_inputs: Arc<SortedMap<ResultKey, SortedSet<(u64, Input)>>>,
     /// The number of partitions that topic deletions have removed so far in the run.
     deletions: u64,
     /// For each deleted partition, the logical timestamp (`LogicalTime`) at which a new topic with the same name
     /// recreated the partition. `LogicalTime::MAX` if the partition has not been recreated.
-    recreated: Arc<BTreeMap<TopicPartition, LogicalTime>>,
+    recreated: Arc<SortedMap<TopicPartition, LogicalTime>>,
     /// The partitions for which the latest consumer `poll` returned records of a deleted topic. A new topic with the
     /// same name may already exist.
     polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
@@ -404,7 +404,7 @@ impl Transactions {
 
     fn delete_inputs(&mut self, is_affected: impl Fn(Topic, &Input) -> bool) {
         for (key, inputs) in Arc::make_mut(&mut self.inputs) {
-            let (affected, others): (BTreeSet<Input>, _) =
+            let (affected, others): (SortedSet<Input>, _) =
                 std::mem::take(inputs).into_iter().partition(|input| is_affected(key.0, input));
             *inputs = others;
             if !affected.is_empty() {
@@ -539,7 +539,7 @@ pub enum Decided {
 /// Returns the outcome of each transactional batch in a log, by base offset.
 pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
     let mut all = BTreeMap::new();
-    let mut open: BTreeMap<i64, Vec<Offset>> = BTreeMap::new();
+    let mut open: SortedMap<i64, Vec<Offset>> = SortedMap::new();
     for batch in log.iter().filter(|batch| batch.header.attributes & (TRANSACTIONAL | CONTROL) != 0) {
         let (offset, producer) = (batch.header.base_offset, batch.header.producer_id);
         let decided = match ControlRecord::of(batch) {
@@ -562,7 +562,7 @@ pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
 
 /// For each partition, the transactional batches in the leader's log. Each batch comes with the outcome of its
 /// transaction: committed, aborted or still open.
-pub(in crate::observers::checkers) type Written = BTreeMap<TopicPartition, Vec<(RecordBatch, Decided)>>;
+pub(in crate::observers::checkers) type Written = SortedMap<TopicPartition, Vec<(RecordBatch, Decided)>>;
 
 /// Reads the transactional batches from the leaders' logs, except in internal topics. Transaction markers count only if
 /// they are below the high watermark.

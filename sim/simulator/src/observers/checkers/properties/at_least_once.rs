@@ -12,12 +12,12 @@ use crate::base::facts::{Handed, LifeEvent};
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::consumer::record_ranges;
 use kafka::consumer::work::RecordRange;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -42,17 +42,17 @@ type Held = (Key, Range<i64>);
 /// Tracks which records the consumer applications are processing and which they have processed.
 #[derive(Clone, Default, Debug)]
 pub(in crate::observers::checkers) struct AtLeastOnce {
-    done: Arc<BTreeMap<Key, Done>>,
-    in_progress: Arc<BTreeMap<NodeId, Vec<Held>>>,
+    done: Arc<SortedMap<Key, Done>>,
+    in_progress: Arc<SortedMap<NodeId, Vec<Held>>>,
     /// The (consumer, partition) pairs for which the application has called `seek` and has not polled the partition
     /// since.
-    pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
+    pending_seeks: Arc<SortedSet<(NodeId, TopicPartition)>>,
     /// The (group, partition) pairs for which records were polled or processed since the committed offsets were last
     /// checked.
-    touched: Arc<BTreeSet<Key>>,
+    touched: Arc<SortedSet<Key>>,
     /// For each partition whose topic was deleted and created again: the highest position that each consumer group has
     /// reached by polling the new topic.
-    recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
+    recreated: Arc<SortedMap<TopicPartition, SortedMap<Arc<str>, i64>>>,
 }
 
 impl AtLeastOnce {
@@ -70,7 +70,7 @@ impl AtLeastOnce {
         for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
             in_progress.retain(|((_, of), _)| *of != partition);
         }
-        Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
+        Arc::make_mut(&mut self.recreated).insert(partition, SortedMap::new());
     }
 
     /// Updates which records a consumer group is processing and has processed. Called when a consumer's `poll` returns
@@ -181,7 +181,7 @@ impl AtLeastOnce {
         context: &mut Context<'_>,
     ) {
         let mut touched = match self.touched.is_empty() {
-            true => BTreeSet::new(),
+            true => SortedSet::new(),
             false => std::mem::take(Arc::make_mut(&mut self.touched)),
         };
         touched.extend(groups.changed_offsets().iter().cloned());
@@ -292,7 +292,7 @@ pub struct Done {
     pub up_to: Option<i64>,
     /// The offset ranges that the consumer group has processed out of order, above the first unprocessed offset
     /// (`up_to`). Maps the start offset of each range to its end offset.
-    pub beyond: BTreeMap<i64, i64>,
+    pub beyond: SortedMap<i64, i64>,
 }
 
 impl Done {

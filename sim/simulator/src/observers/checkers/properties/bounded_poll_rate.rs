@@ -11,10 +11,10 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
 use crate::observers::checkers::memory::groups_seen::offsets_partition;
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedMap;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -37,7 +37,7 @@ const SECOND: Micros = Micros(1_000_000);
 
 /// For each consumer, the number of iterations of the loop inside `poll` in which it received nothing.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Iterations>>);
+pub(in crate::observers::checkers) struct BoundedPollRate(Arc<SortedMap<NodeId, Iterations>>);
 
 /// Counts the iterations of one consumer's `poll` loop in the current one-second window. The window began at `since`.
 #[derive(Copy, Clone, Default, Debug)]

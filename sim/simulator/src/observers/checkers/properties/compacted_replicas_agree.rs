@@ -22,10 +22,9 @@ use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, firs
 use crate::observers::checkers::memory::contents::{Entry, Held, Marker, key_name};
 use bytes::Bytes;
 use kafka::broker::replica::view::Role;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::compacted_replicas_agree as usize,
@@ -117,9 +116,9 @@ impl<'a> Replica<'a> {
 
     /// Returns the latest value of each key in this replica's log, considering only offsets from `start` on. A key
     /// whose latest record is a tombstone is omitted.
-    fn values(&self, start: Offset) -> BTreeMap<&Bytes, &Entry> {
+    fn values(&self, start: Offset) -> SortedMap<&Bytes, &Entry> {
         let records = self.log.iter().flat_map(Held::keyed).filter(|(_, entry)| entry.offset >= start);
-        let mut values = BTreeMap::new();
+        let mut values = SortedMap::new();
         values.extend(records);
         values.retain(|_, entry| !entry.is_tombstone);
         values
@@ -148,7 +147,7 @@ impl Pair<'_> {
         else {
             return false;
         };
-        let mut reported = BTreeSet::new();
+        let mut reported = SortedSet::new();
         for held in one.log.iter().filter(|held| held.is_in_transaction()) {
             let (first, producer) = (held.original.base_offset, held.content.producer);
             let mut markers = appended.range((producer, first)..=(producer, self.end));
@@ -204,7 +203,7 @@ impl Pair<'_> {
 
     /// Returns all transaction markers below offset `self.end` that a replica's log would have without compaction, by
     /// producer id and offset.
-    fn markers(&self, seen: &Seen) -> BTreeMap<(i64, Offset), Marker> {
+    fn markers(&self, seen: &Seen) -> SortedMap<(i64, Offset), Marker> {
         let markers = seen.batches.iter().filter(|batch| batch.is_control && batch.last_offset < self.end);
         let known = markers.filter_map(|batch| {
             let content = self.cleanup.contents.get(batch)?;
@@ -226,7 +225,7 @@ impl Pair<'_> {
             .filter(|(batch, _)| batch.last_offset >= self.end);
         let later =
             earlier.chain(self.cleanup.contents.range(first_at(self.end)..)).map(|(_, content)| &**content);
-        let unsettled: BTreeSet<&Bytes> = open
+        let unsettled: SortedSet<&Bytes> = open
             .chain(later)
             .flat_map(|content| &content.records)
             .filter_map(|entry| entry.key.as_ref())

@@ -18,12 +18,11 @@ use crate::observers::checkers::memory::clocks::Clock;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::contents::{Content, Entry, Held, key_name};
 use bytes::Bytes;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Micros;
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::compaction_keeps_latest as usize,
@@ -132,13 +131,13 @@ struct Check<'a> {
     cleanup: &'a CleanupHistory,
     after: &'a [Held<'a>],
     /// For each key, the offsets and batches of its records before the compaction. Aborted records are left out.
-    occurrences: BTreeMap<&'a Bytes, Vec<(Offset, BatchInfo)>>,
+    occurrences: SortedMap<&'a Bytes, Vec<(Offset, BatchInfo)>>,
     /// For each key, the first offset at which the key has a value after the compaction.
-    first_values: BTreeMap<&'a Bytes, Offset>,
+    first_values: SortedMap<&'a Bytes, Offset>,
     /// The base offset of the replica's active segment, which the log cleaner does not read.
     first_unread: Offset,
     /// The batches of the transactions that were open before the compaction.
-    open: BTreeSet<BatchInfo>,
+    open: SortedSet<BatchInfo>,
     outcome: Outcome,
 }
 
@@ -150,7 +149,7 @@ impl<'a> Check<'a> {
         committed_log: &'a CommittedLog,
         cleanup: &'a CleanupHistory,
     ) -> Check<'a> {
-        let (mut occurrences, mut first_values) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        let (mut occurrences, mut first_values) = (SortedMap::<_, Vec<_>>::new(), SortedMap::new());
         for held in before {
             held.keyed().for_each(|(key, entry)| {
                 occurrences.entry(key).or_default().push((entry.offset, held.original))

@@ -2,10 +2,10 @@
 
 use super::{PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
+use kafka::collections::SortedMap;
 use kafka::era::Release;
 use kafka::group::consumer::{ConsumerGroup, MemberState};
 use kafka::ids::TopicPartition;
-use std::collections::BTreeMap;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::complete_target as usize,
@@ -44,7 +44,7 @@ fn unsubscribed(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
 
 fn in_target(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {
     let (topics, epoch) = (view.coordinator.topics(), group.epoch);
-    let mut owners = BTreeMap::new();
+    let mut owners = SortedMap::new();
     for (id, member) in &group.members {
         let (client, subscribed) = (&member.subscription.client, group.topics_of(&member.subscription));
         for partition in topics.named(group.target(id).iter()) {

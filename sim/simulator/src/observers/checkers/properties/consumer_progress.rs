@@ -57,7 +57,7 @@ pub(in crate::observers::checkers) fn finish(
             continue;
         }
         let topics = members.iter().flat_map(|(_, member)| member.membership.topics().iter().copied());
-        let topics: BTreeSet<Topic> = topics.collect_set();
+        let topics: BTreeSet<Topic> = topics.collect_btree_set();
         for partition in history.partitions().filter(|of| topics.contains(&of.topic)) {
             let Some(committed_log) = history.get(partition) else { continue };
             // A consumer group cannot read a partition that has no leader, so do not require the group to make progress

@@ -18,12 +18,12 @@ use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::ledger::{Ledger, Outcome};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedMap;
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -44,7 +44,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// and by record value (`RecordName`).
 #[derive(Clone, Default, Debug)]
 pub struct DefiniteError {
-    refused: Arc<BTreeMap<TopicPartition, BTreeMap<RecordName, SendId>>>,
+    refused: Arc<SortedMap<TopicPartition, SortedMap<RecordName, SendId>>>,
 }
 
 impl DefiniteError {
@@ -83,7 +83,7 @@ impl DefiniteError {
 pub(in crate::observers::checkers) fn is_refused(
     batch: &RecordBatch,
     partition: TopicPartition,
-    refused: &BTreeMap<RecordName, SendId>,
+    refused: &SortedMap<RecordName, SendId>,
     ledger: &Ledger,
 ) -> Option<RecordName> {
     // Look at every record of the batch, not only the first. Several `send()` calls may share a batch, so a record of a

@@ -6,10 +6,10 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog, Declared, Seen};
 use crate::observers::checkers::memory::history::History;
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -38,7 +38,7 @@ fn committed_end(committed_log: &CommittedLog) -> Offset {
 /// The last end offset that each client received for each partition, and the broker that returned it.
 #[derive(Clone, Default, Debug)]
 pub struct EndOffsetMonotone {
-    returned: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
+    returned: Arc<SortedMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
 }
 
 impl EndOffsetMonotone {

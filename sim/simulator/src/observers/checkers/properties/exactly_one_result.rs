@@ -16,9 +16,9 @@ use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{Decided, Input, Written};
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::era::Release;
 use kafka::ids::{Offset, Topic, TopicPartition};
-use std::collections::BTreeMap;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::exactly_one_result as usize,
@@ -92,8 +92,8 @@ pub(in crate::observers::checkers) fn finish(
     }
 }
 
-fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
-    let mut all: BTreeMap<_, Results> = BTreeMap::new();
+fn results(written: &Written) -> SortedMap<(Topic, Bytes), Results> {
+    let mut all: SortedMap<_, Results> = SortedMap::new();
     for (partition, batches) in written {
         for (batch, decided) in batches {
             for record in batch.records().map_while(Result::ok) {

@@ -29,12 +29,12 @@ use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared, 
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::logical_log::FORGET_AT_ONCE;
 use crate::observers::checkers::memory::shared_list::SharedList;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The text of an extra line in the report of a `no-silent-gap` violation. The line is added if the consumer skipped
@@ -60,7 +60,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The read position of every consumer in every partition.
 #[derive(Clone, Default, Debug)]
 pub struct NoSilentGap {
-    readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
+    readers: Arc<SortedMap<(NodeId, TopicPartition), Reader>>,
 }
 
 /// The reads of one consumer in one partition since its last seek, assignment or reset.

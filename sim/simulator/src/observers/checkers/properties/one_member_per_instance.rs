@@ -8,12 +8,12 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
 use crate::observers::checkers::memory::groups_seen::{current, members};
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::{Phase, RebalanceEvent};
 use kafka::era::Release;
 use kafka::error::KafkaError;
 use kafka::ids::{NodeId, Offset};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -33,7 +33,7 @@ pub type Name = Arc<str>;
 
 /// The member ids that each static member has had, oldest first, by group and instance id.
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
+pub(in crate::observers::checkers) struct OneMemberPerInstance(Arc<SortedMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
     /// Called when a static member receives its assignment or is fenced. After an assignment, this function checks that

@@ -7,12 +7,12 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::ledger::Ledger;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::history::History;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::producer_order as usize,
@@ -97,8 +97,9 @@ const PRUNE_EVERY: usize = 128;
 /// The check compares a record only with its two neighbours in the producer's `send()` order. It therefore needs only
 /// one acknowledged record from before the producer's oldest pending `send()`: the last one.
 pub fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
-    let producers: BTreeSet<NodeId> = committed_log.sent.iter().map(|(producer, ..)| *producer).collect_set();
-    let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
+    let producers: BTreeSet<NodeId> =
+        committed_log.sent.iter().map(|(producer, ..)| *producer).collect_btree_set();
+    let mut first_open: SortedMap<NodeId, SendId> = SortedMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
         first_open.entry(send.producer).or_insert(send.id);
         // Stop as soon as the oldest pending `send()` call of every producer has been found. Later calls are not
@@ -107,7 +108,7 @@ pub fn prune_sent(committed_log: &mut CommittedLog, ledger: &Ledger) {
             break;
         }
     }
-    let mut last_completed: BTreeMap<NodeId, SendId> = BTreeMap::new();
+    let mut last_completed: SortedMap<NodeId, SendId> = SortedMap::new();
     for (producer, send, _) in committed_log.sent.iter() {
         if first_open.get(producer).is_none_or(|open| send < open) {
             last_completed.insert(*producer, *send);

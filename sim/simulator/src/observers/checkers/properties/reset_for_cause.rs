@@ -13,10 +13,10 @@ use crate::base::facts::Handed;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::history::{Change, History};
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -36,7 +36,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The position of every consumer that has received records, by partition.
 #[derive(Clone, Default, Debug)]
 pub struct ResetForCause {
-    readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
+    readers: Arc<SortedMap<(NodeId, TopicPartition), Reader>>,
 }
 
 /// What the checker knows about one consumer's reads from one partition: its position, its last batch, and whether a

@@ -7,12 +7,12 @@ use crate::observers::checkers::excuse::{is_below_minimum, knows_nobody};
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedSet;
 use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::sends_are_answered as usize,
@@ -43,7 +43,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
     // NOT_ENOUGH_REPLICAS.
     let refuses_markers =
         |committed_log: &CommittedLog| is_below_minimum(committed_log, nodes) && gets_markers(committed_log);
-    let mut blocked = BTreeSet::new();
+    let mut blocked = SortedSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
         // A producer that never gives up may wait for a partition without a leader, which that property allows for.
         if context.in_force(&writes_succeed::INFO) && ledger.still_retries(send.producer, context.at) {

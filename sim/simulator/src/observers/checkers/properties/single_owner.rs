@@ -8,13 +8,13 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
 use crate::observers::checkers::memory::groups_seen::{current, members, offsets_partition};
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::{Phase, RebalanceEvent};
 use kafka::era::Release;
 use kafka::group::consumer::ConsumerGroup;
 use kafka::ids::{NodeId, Offset};
-use std::collections::BTreeMap;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::single_owner as usize,
@@ -92,7 +92,7 @@ pub(in crate::observers::checkers) fn at_coordinator(
     view: GroupView<'_>,
     group: &ConsumerGroup,
 ) -> Option<String> {
-    let mut owners = BTreeMap::new();
+    let mut owners = SortedMap::new();
     let mut taken = group
         .members
         .values()

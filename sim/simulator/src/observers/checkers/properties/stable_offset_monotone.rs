@@ -7,9 +7,9 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
+use kafka::collections::SortedMap;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -27,7 +27,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The last stable offset (LSO) of each leader. A leader has an entry only while its LSO is below its high watermark.
 #[derive(Clone, Default, Debug)]
 pub struct StableOffsetMonotone {
-    held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,
+    held_back: Arc<SortedMap<(TopicPartition, NodeId), Offset>>,
 }
 
 impl StableOffsetMonotone {

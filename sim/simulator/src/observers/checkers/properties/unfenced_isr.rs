@@ -11,10 +11,9 @@ use super::{Context, PropertyInfo, PropertyKind};
 use crate::base::control_plane::ControlPlane;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::history::History;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset, TopicPartition};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -41,7 +40,7 @@ pub(in crate::observers::checkers) struct UnfencedIsr {
     /// The version that the set of unfenced brokers had at the last check. If the version has changed, the next check
     /// reads the ISRs of all partitions.
     unfenced_version: u64,
-    violations: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
+    violations: Arc<SortedSet<(TopicPartition, BrokerId)>>,
 }
 
 impl UnfencedIsr {
@@ -86,7 +85,7 @@ impl UnfencedIsr {
 /// member and the partition has no leader.
 pub(in crate::observers::checkers) fn all_fenced_in_isrs(
     agreed: &dyn ControlPlane,
-) -> BTreeSet<(TopicPartition, BrokerId)> {
+) -> SortedSet<(TopicPartition, BrokerId)> {
     fenced_in_isrs(agreed, &agreed.partitions())
 }
 
@@ -94,8 +93,8 @@ pub(in crate::observers::checkers) fn all_fenced_in_isrs(
 fn fenced_in_isrs(
     agreed: &dyn ControlPlane,
     partitions: &[TopicPartition],
-) -> BTreeSet<(TopicPartition, BrokerId)> {
-    let mut violations = BTreeSet::new();
+) -> SortedSet<(TopicPartition, BrokerId)> {
+    let mut violations = SortedSet::new();
     for &partition in partitions {
         let Some((state, _)) = agreed.partition_state(partition) else { continue };
         let fenced = fenced_members(state.leader, &state.isr, |member| !agreed.is_registered(member));

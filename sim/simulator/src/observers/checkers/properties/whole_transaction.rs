@@ -18,11 +18,11 @@ use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::transactions::{End, Transaction};
+use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::era::Release;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -92,7 +92,7 @@ pub(in crate::observers::checkers) fn incomplete_internal_partition(
 
 fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     let (transactions, nodes) = (&context.ledger.transactions, context.nodes);
-    let mut sent = BTreeMap::<_, Vec<(&Transaction, Offset)>>::new();
+    let mut sent = SortedMap::<_, Vec<(&Transaction, Offset)>>::new();
     for transaction in transactions.with_offsets() {
         for (key, offset) in &transaction.offsets {
             sent.entry(key).or_default().push((transaction, *offset));

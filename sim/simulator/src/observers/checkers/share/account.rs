@@ -8,13 +8,12 @@ use crate::observers::checkers::audit::RemovalCause;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::{Checks, Context};
 use kafka::broker::replica::view::ReplicaView;
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedSet};
 use kafka::consumer::share::ShareConsumer;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::share::{AcknowledgeType, RecordState, StateCause};
 use kafka::time::{Micros, Time};
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -180,7 +179,7 @@ fn leader<'a>(partition: TopicPartition, history: &History, nodes: &'a Nodes) ->
 }
 
 /// Returns the groups that have members in some coordinator, each with a topic that they subscribe to.
-fn subscriptions(nodes: &Nodes) -> BTreeSet<(&Arc<str>, &str)> {
+fn subscriptions(nodes: &Nodes) -> SortedSet<(&Arc<str>, &str)> {
     let coordinators = nodes.brokers().map(|(_, broker)| broker.groups());
     let groups = coordinators
         .flat_map(|groups| groups.groups().filter_map(|it| Some((&it.name, groups.share_group(&it.name)?))));

@@ -22,6 +22,7 @@ use super::{Checks, Context};
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
 use account::Fate;
+use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::share::{Change, RecordState, SharePartitionKey, StoredState};
 use kafka::time::Time;
@@ -80,9 +81,9 @@ struct Committed {
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct SharesSeen {
-    partitions: BTreeMap<SharePartitionKey, PartitionSeen>,
-    lives: BTreeMap<(SharePartitionKey, NodeId), Life>,
-    committed: BTreeMap<SharePartitionKey, Committed>,
+    partitions: SortedMap<SharePartitionKey, PartitionSeen>,
+    lives: SortedMap<(SharePartitionKey, NodeId), Life>,
+    committed: SortedMap<SharePartitionKey, Committed>,
     /// The end of the last batch that was seen committed, for each partition of `__share_group_state`.
     committed_ends: BTreeMap<TopicPartition, Offset>,
 }

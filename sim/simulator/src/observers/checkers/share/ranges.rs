@@ -1,14 +1,14 @@
 //! A value for each offset, stored as ranges of equal values.
 
-use std::collections::BTreeMap;
+use kafka::collections::SortedMap;
 use std::ops::Range;
 
 #[derive(Clone, Debug)]
-pub struct Ranges<T>(BTreeMap<i64, (i64, T)>);
+pub struct Ranges<T>(SortedMap<i64, (i64, T)>);
 
 impl<T> Default for Ranges<T> {
     fn default() -> Self {
-        Ranges(BTreeMap::new())
+        Ranges(SortedMap::new())
     }
 }
 

@@ -4,12 +4,12 @@ use crate::base::facts::{EventId, Fact};
 use crate::base::record_name::RecordName;
 use crate::observers::timeline::is_own;
 use crate::observers::trace::names::{info, marker};
+use kafka::collections::SortedMap;
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::note::{Note, ReplicaNote};
-use std::collections::BTreeMap;
 
 /// A batch as its leader appended it.
 #[derive(Clone, Debug)]
@@ -33,13 +33,13 @@ pub struct Batch {
 #[derive(Clone, Default, Debug)]
 pub struct Batches {
     /// The batches of each partition, in the order in which they were appended.
-    pub all: BTreeMap<TopicPartition, Vec<Batch>>,
+    pub all: SortedMap<TopicPartition, Vec<Batch>>,
     /// The event in which each `send()` call was acknowledged.
-    pub acked: BTreeMap<SendId, EventId>,
+    pub acked: SortedMap<SendId, EventId>,
     /// The indexes in `all` of the batches with the same base offset and leader epoch.
-    indexes: BTreeMap<(TopicPartition, Offset, LeaderEpoch), Vec<usize>>,
+    indexes: SortedMap<(TopicPartition, Offset, LeaderEpoch), Vec<usize>>,
     /// The index in `all` of the first batch with each CRC.
-    first_with_crc: BTreeMap<(TopicPartition, u32), usize>,
+    first_with_crc: SortedMap<(TopicPartition, u32), usize>,
 }
 
 impl Batches {

@@ -3,13 +3,12 @@
 use crate::base::facts::{EventId, Fact};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::timeline::Series;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::Delivery;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::Phase;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The history of one consumer.
@@ -17,11 +16,11 @@ use std::sync::Arc;
 pub struct Consumer {
     pub reads_committed: bool,
     /// The position in each partition, which is `None` while the consumer has none.
-    pub positions: BTreeMap<TopicPartition, Series<Option<Offset>>>,
+    pub positions: SortedMap<TopicPartition, Series<Option<Offset>>>,
     /// What the consumer does as a member of its group. `None` if it has no group or is down.
     pub activity: Series<Option<&'static str>>,
     /// The offsets that the application of a group member has processed, each as a half-open range.
-    pub processed: BTreeMap<TopicPartition, Vec<(EventId, Offset, Offset)>>,
+    pub processed: SortedMap<TopicPartition, Vec<(EventId, Offset, Offset)>>,
     /// The events in which an offset commit failed.
     pub failed_commits: Vec<EventId>,
 }
@@ -29,9 +28,9 @@ pub struct Consumer {
 /// The histories of all consumers.
 #[derive(Clone, Default, Debug)]
 pub struct Consumers {
-    pub all: BTreeMap<NodeId, Consumer>,
+    pub all: SortedMap<NodeId, Consumer>,
     /// The consumer that has used each member id.
-    pub member_ids: BTreeMap<Arc<str>, NodeId>,
+    pub member_ids: SortedMap<Arc<str>, NodeId>,
 }
 
 impl Consumers {
@@ -41,7 +40,7 @@ impl Consumers {
         let known = self.all.entry(node).or_default();
         known.reads_committed = consumer.reads_committed();
         let assigned = consumer.assigned().iter().filter(|_| slot.status != Status::Down);
-        let positions: BTreeMap<_, _> = assigned
+        let positions: SortedMap<_, _> = assigned
             .filter_map(|assigned| Some((assigned.partition, assigned.position()?.offset)))
             .collect_map();
         positions.keys().for_each(|partition| _ = known.positions.entry(*partition).or_default());

@@ -8,16 +8,16 @@ use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::timeline::Series;
 use kafka::broker::Broker;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::coordinator::Revisions;
 use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::transaction::metadata::TransitMetadata;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The history of a coordinator and its state, by group id or transactional id. `None` while no broker has the state.
-type Coordinated<T> = BTreeMap<Arc<str>, Series<Option<(NodeId, T)>>>;
+type Coordinated<T> = SortedMap<Arc<str>, Series<Option<(NodeId, T)>>>;
 
 /// The state of a group.
 #[derive(Clone, PartialEq, Debug)]
@@ -37,11 +37,11 @@ pub struct GroupState {
 pub struct Coordinators {
     pub groups: Coordinated<GroupState>,
     /// The committed offsets of each group. An offset that has expired or was lost is `None`.
-    pub committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Series<Option<Offset>>>>,
+    pub committed: SortedMap<Arc<str>, SortedMap<TopicPartition, Series<Option<Offset>>>>,
     pub transactions: Coordinated<TransitMetadata>,
     /// The number of times that a partition of an internal topic may have changed its leader.
     pub(in crate::observers::timeline) leader_changes: u64,
-    readings: BTreeMap<NodeId, Reading>,
+    readings: SortedMap<NodeId, Reading>,
 }
 
 /// What a broker's coordinators were last read at.
@@ -106,10 +106,10 @@ impl Coordinators {
         let recent =
             groups.zip(before).and_then(|(groups, before)| groups.groups_changed_since(before.groups));
         let names: BTreeSet<Arc<str>> = match recent {
-            Some(recent) => recent.into_iter().cloned().collect_set(),
+            Some(recent) => recent.into_iter().cloned().collect_btree_set(),
             None => {
                 let own = groups.into_iter().flat_map(|groups| groups.groups()).map(|group| &group.name);
-                own.chain(self.groups.keys()).cloned().collect_set()
+                own.chain(self.groups.keys()).cloned().collect_btree_set()
             }
         };
         for name in names {
@@ -159,7 +159,7 @@ impl Coordinators {
 /// timeline has.
 fn to_read<T>(all: &Coordinated<T>, revisions: Option<&Revisions>, since: Option<u64>) -> BTreeSet<Arc<str>> {
     let changed = revisions.into_iter().flat_map(|revisions| revisions.since(since.unwrap_or(0)));
-    changed.chain(since.is_none().then(|| all.keys()).into_iter().flatten()).cloned().collect_set()
+    changed.chain(since.is_none().then(|| all.keys()).into_iter().flatten()).cloned().collect_btree_set()
 }
 
 /// Records the state that `node` has for an id now. Without a state, ends the one that `node` had.

@@ -22,9 +22,9 @@ use crate::base::groups::MemberView;
 use crate::base::nodes::Nodes;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{ByActivity, PendingRequest, Usage};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Timestamp;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The state of the machines and of the network, which the processes do not hold.
@@ -39,7 +39,7 @@ pub trait Machines {
     fn pending_requests(&self, node: NodeId, most: usize) -> Vec<PendingRequest>;
     fn is_cut(&self, from: NodeId, to: NodeId) -> bool;
     /// Returns the sender and the receiver of each link on which a fault holds a message back.
-    fn holds(&self) -> BTreeSet<(NodeId, NodeId)>;
+    fn holds(&self) -> SortedSet<(NodeId, NodeId)>;
     /// Returns the node that stands for a real client in a group, unless its process is known to have ended.
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId>;
 }
@@ -63,16 +63,16 @@ pub struct Details {
     /// The links that are cut, each as sender and receiver.
     pub cuts: Series<Vec<(NodeId, NodeId)>>,
     /// The links on which a fault holds a message back, each as sender and receiver.
-    pub holds: Series<BTreeSet<(NodeId, NodeId)>>,
+    pub holds: Series<SortedSet<(NodeId, NodeId)>>,
     pub timers: Series<Vec<timers::Timer>>,
     pub consumers: consumers::Consumers,
     pub coordinators: coordinators::Coordinators,
     pub real_members: real_members::RealMembers,
     pub shares: shares::Shares,
-    pub quorum: BTreeMap<NodeId, quorum::Member>,
-    pub storage: BTreeMap<(TopicPartition, NodeId), Storage>,
+    pub quorum: SortedMap<NodeId, quorum::Member>,
+    pub storage: SortedMap<(TopicPartition, NodeId), Storage>,
     pub batches: batches::Batches,
-    pub load: BTreeMap<NodeId, Series<Option<Load>>>,
+    pub load: SortedMap<NodeId, Series<Option<Load>>>,
 }
 
 impl Details {

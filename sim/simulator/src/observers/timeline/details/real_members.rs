@@ -6,14 +6,14 @@ use crate::base::facts::EventId;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Status};
 use crate::observers::timeline::{Owns, Series};
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 #[derive(Clone, Default, Debug)]
 pub struct RealMembers {
     /// What each instance or client owns in each group. All its members in that group count together.
-    pub owners: BTreeMap<(NodeId, Arc<str>), Series<Option<Owns>>>,
+    pub owners: SortedMap<(NodeId, Arc<str>), Series<Option<Owns>>>,
 }
 
 impl RealMembers {
@@ -23,10 +23,10 @@ impl RealMembers {
         event: EventId,
         group: GroupView<'_>,
         machines: &dyn Machines,
-        member_ids: &mut BTreeMap<Arc<str>, NodeId>,
+        member_ids: &mut SortedMap<Arc<str>, NodeId>,
     ) {
         let name = group.name();
-        let mut owned: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
+        let mut owned: SortedMap<NodeId, Vec<TopicPartition>> = SortedMap::new();
         for member in group.members() {
             let Some(node) = machines.node_of_member(name, member) else { continue };
             member_ids.insert(Arc::clone(member.id), node);

@@ -3,9 +3,9 @@
 use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::timeline::Series;
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::share::{RecordState, SharePartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most ranges of one share-partition that are kept for one moment.
@@ -35,9 +35,9 @@ pub struct Window {
 #[derive(Clone, Default, Debug)]
 pub struct Shares {
     /// By leader, group and partition. A value is `None` while the broker does not have the share-partition.
-    pub windows: BTreeMap<(NodeId, Arc<str>, TopicPartition), Series<Option<Window>>>,
+    pub windows: SortedMap<(NodeId, Arc<str>, TopicPartition), Series<Option<Window>>>,
     /// The simulated consumer that has used each member id.
-    pub members: BTreeMap<Arc<str>, NodeId>,
+    pub members: SortedMap<Arc<str>, NodeId>,
 }
 
 impl Window {
@@ -78,7 +78,7 @@ impl Shares {
         if broker.is_some_and(|broker| broker.share_changes().is_empty()) {
             return;
         }
-        let mut now = BTreeMap::new();
+        let mut now = SortedMap::new();
         if let Some(broker) = broker {
             for (key, loaded) in broker.share_partitions() {
                 let limit = broker.share_group_config(&key.group).max_locks;

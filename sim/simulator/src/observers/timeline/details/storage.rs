@@ -3,12 +3,11 @@
 use crate::base::facts::EventId;
 use crate::engine::disk::SimDisk;
 use crate::observers::timeline::Series;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::ids::Offset;
 use kafka::log::partition_log::PartitionLog;
 use kafka::log::segment;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// How one replica's log is stored over time.
 #[derive(Clone, Default, Debug)]
@@ -18,7 +17,7 @@ pub struct Storage {
     /// The base offset of the first batch that is not completely on the disk.
     pub unflushed_from: Series<Option<Offset>>,
     /// The index in `segments` of each current segment, by base offset.
-    current: BTreeMap<Offset, usize>,
+    current: SortedMap<Offset, usize>,
     /// The base offsets and paths of the segments that have unflushed bytes, oldest first.
     unflushed: Vec<(Offset, String)>,
     /// The segment and its flushed length from which `unflushed_from` was computed.
@@ -60,7 +59,7 @@ impl Storage {
         if (self.current.len(), active) == (log.segment_count(), Some(log.active_segment().base)) {
             return;
         }
-        let bases: BTreeSet<Offset> = log.segments().map(|segment| segment.base).collect_set();
+        let bases: SortedSet<Offset> = log.segments().map(|segment| segment.base).collect_set();
         self.current.retain(|base, index| {
             self.segments[*index].1 = (!bases.contains(base)).then_some(event);
             bases.contains(base)

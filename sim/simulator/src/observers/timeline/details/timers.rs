@@ -7,7 +7,7 @@ use super::coordinators::{groups_of, transactions_of};
 use super::{Machines, all_nodes};
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::consumer::application::Doing;
 use kafka::group::consumer::Timeout;
 use kafka::group::metadata::DelayedJoin;
@@ -15,7 +15,6 @@ use kafka::ids::NodeId;
 use kafka::raft::quorum_state::Role;
 use kafka::time::{Micros, Time, Timestamp};
 use kafka::transaction::records::TransactionState;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A healthy follower fetches, and a healthy application polls, within this time.
@@ -38,7 +37,7 @@ pub struct Timer {
 pub(super) fn awaited(
     nodes: &Nodes,
     machines: &dyn Machines,
-    member_ids: &BTreeMap<Arc<str>, NodeId>,
+    member_ids: &SortedMap<Arc<str>, NodeId>,
 ) -> Vec<Timer> {
     let mut search = TimerSearch { nodes, machines, member_ids, found: Vec::new() };
     for node in all_nodes(nodes).filter(|node| nodes.slot(*node).status == Status::Up) {
@@ -57,7 +56,7 @@ pub(super) fn awaited(
 struct TimerSearch<'a> {
     nodes: &'a Nodes,
     machines: &'a dyn Machines,
-    member_ids: &'a BTreeMap<Arc<str>, NodeId>,
+    member_ids: &'a SortedMap<Arc<str>, NodeId>,
     found: Vec<Timer>,
 }
 
@@ -131,7 +130,7 @@ impl TimerSearch<'_> {
     /// Adds one timer for each lagging follower: that of the partition whose ISR it would leave first.
     fn of_leader(&mut self, node: NodeId, broker: &Broker) {
         let rule = self.nodes.slot(node).era.rules.isr_shrink;
-        let mut earliest: BTreeMap<NodeId, (Time, Micros)> = BTreeMap::new();
+        let mut earliest: SortedMap<NodeId, (Time, Micros)> = SortedMap::new();
         for partition in broker.partitions() {
             let Some(((_, limit), view)) = broker.lag_check(partition).zip(broker.replica(partition)) else {
                 continue;

@@ -8,14 +8,13 @@ use super::selection::{Leaders, Selected, Similar};
 use super::traffic::Traffic;
 use super::{Known, Origin, Recorder, line};
 use crate::base::facts::{EventId, Fact, MessageEvent};
-use crate::base::nodes::is_feeder;
-use crate::base::nodes::{ALL_CLIENTS, Nodes, Process};
-use crate::observers::trace::Zoom;
+use crate::base::nodes::{ALL_CLIENTS, Nodes, Process, is_feeder};
 use crate::observers::trace::entry::{Entry, Line, Voice};
 use crate::observers::trace::kept::{Kept, Source};
-use crate::observers::trace::lanes;
 use crate::observers::trace::layout::{abbreviated, harmless};
 use crate::observers::trace::lines::{LineContext, plain};
+use crate::observers::trace::{Zoom, lanes};
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::NodeId;
@@ -24,7 +23,7 @@ use kafka::note::value::Value;
 use kafka::note::{GroupNote, Note, ReplicaNote, TransactionNote};
 use kafka::time::{Micros, Time};
 use kafka::transaction::records::TransactionState;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most entries that are kept. When there are more, the oldest tenth is removed.
@@ -47,7 +46,7 @@ const TRAFFIC_INTERVAL: Micros = Micros(1_000_000);
 #[derive(Clone, Default, Debug)]
 pub(super) struct Live {
     leaders: Leaders,
-    series: BTreeMap<Similar, Series>,
+    series: SortedMap<Similar, Series>,
     traffic: Traffic,
     /// The next traffic summary line, still without text. It has the time of the latest line or the latest traffic.
     traffic_line: Option<Line>,

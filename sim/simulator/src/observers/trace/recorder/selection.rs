@@ -11,7 +11,7 @@ use crate::observers::trace::kept::Kept;
 use crate::observers::trace::layout::offset_range;
 use crate::observers::trace::lines::{LineContext, Wording, isr, plain};
 use crate::observers::trace::{Zoom, group_lines, transaction_lines};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
@@ -19,7 +19,6 @@ use kafka::messages::ApiKey;
 use kafka::note::{ControllerNote, GroupNote, Note, QuorumNote, ReplicaNote, TransactionNote, ZooKeeperNote};
 use kafka::time::Time;
 use kafka::transaction::records::TransactionState;
-use std::collections::BTreeMap;
 
 /// The number of lines that a series of similar events usually gets.
 const MOST: u64 = 6;
@@ -52,7 +51,7 @@ pub(super) struct Similar {
 
 /// The leader and the ISR of each partition, as last reported.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Leaders(BTreeMap<TopicPartition, (BrokerId, Vec<BrokerId>)>);
+pub(super) struct Leaders(SortedMap<TopicPartition, (BrokerId, Vec<BrokerId>)>);
 
 impl Similar {
     pub fn new(kind: &'static str, subject: impl Into<String>, most: u64) -> Similar {

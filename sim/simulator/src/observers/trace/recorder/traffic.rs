@@ -2,11 +2,11 @@
 
 use super::selection::is_auxiliary;
 use crate::observers::trace::layout::counted;
+use kafka::collections::SortedMap;
 use kafka::ids::Topic;
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::ControlRecord;
 use kafka::time::Time;
-use std::collections::BTreeMap;
 
 /// The most topics that are named in one list.
 const MOST_TOPICS: usize = 4;
@@ -17,9 +17,9 @@ pub(super) struct Traffic {
     pub first: Time,
     pub last: Time,
     /// The number of records that leaders have appended for real clients, by topic.
-    written: BTreeMap<Topic, u64>,
+    written: SortedMap<Topic, u64>,
     /// The number of records in the responses to real clients' Fetch requests, by topic.
-    fetched: BTreeMap<Topic, u64>,
+    fetched: SortedMap<Topic, u64>,
     pub offset_commits: u64,
     /// The number of committed transactions.
     pub transactions: u64,
@@ -46,7 +46,7 @@ impl Traffic {
 
     /// Describes the traffic, or returns `None` if there was none.
     pub fn in_words(&self) -> Option<String> {
-        let records = |verb: &str, preposition: &str, by_topic: &BTreeMap<Topic, u64>| {
+        let records = |verb: &str, preposition: &str, by_topic: &SortedMap<Topic, u64>| {
             let records = counted(by_topic.values().sum(), "record", "records");
             (!by_topic.is_empty()).then(|| format!("{verb} {records} {preposition} {}", topics(by_topic)))
         };
@@ -74,7 +74,7 @@ impl Traffic {
 }
 
 /// Names the first of the application's own topics, and counts the other topics.
-fn topics(by_topic: &BTreeMap<Topic, u64>) -> String {
+fn topics(by_topic: &SortedMap<Topic, u64>) -> String {
     let own = by_topic.keys().filter(|topic| by_topic.len() == 1 || !is_auxiliary(**topic));
     let named: Vec<&str> = own.take(MOST_TOPICS).map(|topic| topic.name()).collect();
     match (by_topic.len() - named.len()) as u64 {

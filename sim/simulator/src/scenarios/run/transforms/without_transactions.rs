@@ -12,15 +12,15 @@ use crate::scenarios::run::Runner;
 use crate::scenarios::run::sends::Payload;
 use crate::scenarios::verbs::groups::to_topics;
 use crate::scenarios::words::Many;
+use kafka::collections::SortedSet;
 use kafka::command::{Delivery, MemberCommand, NodeCommand, SendId};
 use kafka::consumer::application::Commits;
 use kafka::ids::NodeId;
-use std::collections::BTreeSet;
 
 /// The state of the output records of one instance.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Output {
-    unacknowledged: BTreeSet<SendId>,
+    unacknowledged: SortedSet<SendId>,
     has_failed: bool,
     /// Whether the consumer was told that the output of its last `poll` is flushed.
     has_resumed_after_flush: bool,

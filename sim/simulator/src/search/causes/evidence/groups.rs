@@ -6,10 +6,10 @@ use crate::observers::checkers::Violation;
 use crate::observers::checkers::share::account::Fate;
 use crate::simulation::World;
 use kafka::broker::Broker;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A committed offset of a consumer group without members.
@@ -63,7 +63,7 @@ pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation) -> Option<Str
 pub(super) fn reset_before_first_commit(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     // Where each group without a committed offset has started last. Its earlier offsets may have expired.
-    let mut starts = BTreeMap::new();
+    let mut starts = SortedMap::new();
     run.first(|world| {
         let groups = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
         for group in groups.filter(|it| it.offsets.contains_key(&partition)) {

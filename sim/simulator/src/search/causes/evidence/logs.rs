@@ -5,16 +5,16 @@ use crate::observers::checkers::Violation;
 use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::missed_tombstone::Observer;
 use crate::simulation::World;
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::log::partition_log::BatchInfo;
-use std::collections::BTreeMap;
 
 /// Searches the failing run for a broker that restarted with a batch that it had removed from its log.
 pub(super) fn truncation_undone(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     // Maps each broker to two values, as last observed: the incarnation number of its process, and the batches that it
     // had removed and not fetched again.
-    let mut removed: BTreeMap<NodeId, (u32, Vec<BatchInfo>)> = BTreeMap::new();
+    let mut removed: SortedMap<NodeId, (u32, Vec<BatchInfo>)> = SortedMap::new();
     run.first(|world| {
         let committed_log = world.checks.history.get(partition)?;
         committed_log.replicas.iter().find_map(|seen| {
@@ -48,7 +48,7 @@ pub(super) fn directory_lost(run: &Run<'_>, violation: &Violation) -> Option<Str
     let partition = violation.partition;
     let directory = format!("/{partition}/");
     // The checkpoints of each broker when it got its current replica.
-    let mut at_creation = BTreeMap::new();
+    let mut at_creation = SortedMap::new();
     run.first(|world| {
         let checkpoints = |node: NodeId| -> Vec<_> {
             let disk = world.disk(node);

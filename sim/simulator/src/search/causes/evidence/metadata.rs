@@ -4,10 +4,10 @@ use super::Run;
 use crate::observers::checkers::Violation;
 use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::scope::Scope;
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset};
 use kafka::messages::Request;
 use kafka::raft::client::RaftClient;
-use std::collections::BTreeMap;
 
 /// Searches the failing run for a controller that restarted with a new disk, and still counts as a voter because the
 /// quorum is static.
@@ -44,7 +44,7 @@ fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<
     let mut committed = Offset::ZERO;
     // Maps each controller to two values, as last observed: the incarnation number of its process, and the end offset
     // of its metadata log.
-    let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
+    let mut ends: SortedMap<NodeId, (u32, Offset)> = SortedMap::new();
     run.first(|world| {
         world.nodes.controllers().find_map(|(node, name)| {
             let (_, raft) = world.nodes.quorum_controller(node)?;
@@ -69,7 +69,7 @@ fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<
 pub(super) fn registration_replaced(run: &Run<'_>, violation: &Violation) -> Option<String> {
     // The incarnation ids in the order in which they were first sent, and the latest that each broker has registered.
     let mut sent = Vec::new();
-    let mut latest = BTreeMap::new();
+    let mut latest = SortedMap::new();
     run.first(|world| {
         world.under_way(&mut |request| {
             if let Request::BrokerRegistration(registration) = request

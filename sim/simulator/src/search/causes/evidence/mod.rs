@@ -14,19 +14,18 @@ mod producers;
 pub mod transactions;
 
 use super::case::Case;
-use super::deleted_producer_state;
-use super::missed_epoch_start;
 use super::scope::Scope;
+use super::{deleted_producer_state, missed_epoch_start};
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::properties::KEPT_POSITION;
 use crate::observers::checkers::share::leaders::NO_STORED_START;
 use crate::scenarios::run::Budget;
 use crate::simulation::World;
+use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use power_loss::Readmission;
-use std::collections::BTreeMap;
 
 /// What must be observed in a failing run to show that a known Kafka bug was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -133,7 +132,7 @@ impl Evidence {
             }
             Evidence::TombstoneMissed => logs::tombstone_missed(&run, violation?),
             Evidence::EpochStartMissed => {
-                let (partition, mut starts) = (violation?.partition, BTreeMap::new());
+                let (partition, mut starts) = (violation?.partition, SortedMap::new());
                 run.first(|world| missed_epoch_start::evidence(world, partition, &mut starts))
             }
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),

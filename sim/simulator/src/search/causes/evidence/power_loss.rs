@@ -9,11 +9,12 @@ use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Drop, Seen, StateSeen, find};
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Request;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// How a replica that has lost records comes to be trusted again.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -56,9 +57,9 @@ struct Observer {
     /// The number of entries of [`CommittedLog::drops`] that have been read.
     drops: usize,
     /// The incarnation and the log start offset of each replica, as last observed.
-    starts: BTreeMap<BrokerId, (u32, Offset)>,
+    starts: SortedMap<BrokerId, (u32, Offset)>,
     /// The members of the ISR, and those that a leader has proposed, each with its incarnation when it entered.
-    members: BTreeMap<BrokerId, u32>,
+    members: SortedMap<BrokerId, u32>,
     leader_epoch: Option<LeaderEpoch>,
     isr: Vec<BrokerId>,
     /// The latest ISR that was not empty.
@@ -69,7 +70,7 @@ struct Observer {
     /// The brokers that have registered after an unclean shutdown, and have not entered the ISR since.
     unclean: BTreeSet<BrokerId>,
     /// For each broker, the latest incarnation that was elected as the last known leader.
-    last_known: BTreeMap<BrokerId, u32>,
+    last_known: SortedMap<BrokerId, u32>,
 }
 
 impl Observer {
@@ -240,7 +241,7 @@ pub(super) fn evidence(
     violation: Option<&Violation>,
     readmission: Readmission,
 ) -> Option<String> {
-    let mut observers = BTreeMap::<TopicPartition, Observer>::new();
+    let mut observers = SortedMap::<TopicPartition, Observer>::new();
     let mut observe = |world: &World| {
         let unclean = match readmission {
             Readmission::StayedInIsr => Vec::new(),

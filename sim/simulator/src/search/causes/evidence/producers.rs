@@ -5,9 +5,9 @@ use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::ledger::{Outcome, Send};
 use crate::simulation::World;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::producer::batches::ProducerBatch;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the batches that producers have sent to a partition, and that are not complete.
 fn unfinished(world: &World, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
@@ -23,7 +23,7 @@ fn unfinished(world: &World, partition: TopicPartition) -> impl Iterator<Item = 
 pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     // The producer id, epoch and sequence number are part of a batch's CRC.
-    let mut earlier_crcs = BTreeMap::new();
+    let mut earlier_crcs = SortedMap::new();
     let world = run.watch(|world| {
         for batch in unfinished(world, partition).filter(|batch| !batch.earlier_crcs.is_empty()) {
             for entry in batch.records.entries() {
@@ -48,7 +48,7 @@ pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Optio
 /// two must be at the offset of the violation.
 pub(super) fn overtaken_part(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
-    let mut split = BTreeSet::new();
+    let mut split = SortedSet::new();
     let world = run.watch(|world| {
         for batch in unfinished(world, partition).filter(|batch| batch.splits > 0) {
             split.extend(batch.parts().map(|part| part.send));

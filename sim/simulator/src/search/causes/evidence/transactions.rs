@@ -6,6 +6,7 @@ use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared};
 use crate::scenarios::words::Setting;
 use crate::simulation::World;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{Delivery, TransactionCall};
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -13,7 +14,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Request;
 use kafka::time::{Micros, Time, Timestamp};
 use kafka::transaction::metadata::TransitMetadata;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The longest default of `transaction.abort.timed.out.transaction.cleanup.interval.ms` in any release.
@@ -31,32 +32,32 @@ struct Transaction {
 struct Observer<'a> {
     violation: &'a Violation,
     /// The transactional id of each producer id, and the partition of `__transaction_state` that stores it.
-    ids: BTreeMap<i64, (Arc<str>, TopicPartition)>,
+    ids: SortedMap<i64, (Arc<str>, TopicPartition)>,
     /// The transactions that were open in the log of a leader.
-    opened: BTreeSet<Transaction>,
+    opened: SortedSet<Transaction>,
     /// The transactions that a marker has ended in the log of a leader, each with that marker.
     ended: Vec<(Transaction, BatchInfo)>,
     /// The end offset of each partition's leader, as last observed.
     log_ends: BTreeMap<TopicPartition, Offset>,
     /// The transactions that are open in the log of each leader.
-    open: BTreeMap<(NodeId, TopicPartition), Vec<Transaction>>,
+    open: SortedMap<(NodeId, TopicPartition), Vec<Transaction>>,
     /// The producers that have appended a record at the offset of the violation, each with the time of that append.
-    authors: BTreeMap<i64, Time>,
+    authors: SortedMap<i64, Time>,
     /// For each producer and partition, the latest coordinator epoch in which the partition was in its transaction.
-    coordinated_in: BTreeMap<(i64, TopicPartition), LeaderEpoch>,
+    coordinated_in: SortedMap<(i64, TopicPartition), LeaderEpoch>,
 }
 
 impl<'a> Observer<'a> {
     fn new(violation: &'a Violation) -> Observer<'a> {
         Observer {
             violation,
-            ids: BTreeMap::new(),
-            opened: BTreeSet::new(),
+            ids: SortedMap::new(),
+            opened: SortedSet::new(),
             ended: Vec::new(),
             log_ends: BTreeMap::new(),
-            open: BTreeMap::new(),
-            authors: BTreeMap::new(),
-            coordinated_in: BTreeMap::new(),
+            open: SortedMap::new(),
+            authors: SortedMap::new(),
+            coordinated_in: SortedMap::new(),
         }
     }
 
@@ -204,7 +205,7 @@ pub(super) fn end_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
 pub(super) fn clock_behind(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let mut observer = Observer::new(violation);
     // The true time at which each producer's transaction with this start timestamp began.
-    let mut began = BTreeMap::<(i64, Timestamp), Time>::new();
+    let mut began = SortedMap::<(i64, Timestamp), Time>::new();
     let world = run.watch(|world| {
         observer.observe(world);
         for (_, state) in coordinated(world) {
@@ -305,12 +306,12 @@ fn add_late_requests(world: &World, producer: NodeId, transactional_id: &str, al
 /// Searches the failing run for two markers of the failed record's producer on their way to the same partition.
 pub(super) fn repeated_marker(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let mut observer = Observer::new(violation);
-    let mut repeated = BTreeMap::new();
+    let mut repeated = SortedMap::new();
     // The markers that were in flight when the failed record was appended. Only those can end its transaction wrongly.
     let mut overtaken = None;
     run.watch(|world| {
         observer.observe(world);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         world.under_way(&mut |request| {
             let Request::WriteTxnMarkers(request) = request else { return };
             for marker in &request.markers {

@@ -51,8 +51,8 @@ impl<'a> Lost<'a> {
         let logs = || records.iter().filter_map(|record| result.world.checks.history.get(record.partition));
         Lost {
             run,
-            weak_producers: weak.map(|record| result.world.nodes.name(record.producer)).collect_set(),
-            topics: records.iter().map(|record| record.partition.topic.to_string()).collect_set(),
+            weak_producers: weak.map(|record| result.world.nodes.name(record.producer)).collect_btree_set(),
+            topics: records.iter().map(|record| record.partition.topic.to_string()).collect_btree_set(),
             min_isr: logs().map(|log| log.min_insync_replicas).min().unwrap_or(1),
             replicas: logs().filter_map(|log| Some(log.state.as_ref()?.assigned.len())).min().unwrap_or(1),
         }

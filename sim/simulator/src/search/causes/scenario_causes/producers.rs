@@ -10,9 +10,8 @@ use crate::search::causes::failing_run::FailingRun;
 use crate::search::causes::prevention::all_steps;
 use crate::search::causes::scope::Scope;
 use crate::search::causes::step_words::in_words;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::config::{ConfigKind, ProducerConfig};
-use std::collections::BTreeSet;
 
 const IDEMPOTENCE: &str = "enable.idempotence";
 const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
@@ -38,9 +37,9 @@ pub(super) fn suspects(run: &FailingRun<'_>, property: &str) -> Vec<Suspect> {
 fn by_missing_idempotence(run: &FailingRun<'_>, property: &str, consequence: &str) -> Option<Suspect> {
     let world = &run.result().world;
     let violations = run.result().violations.iter().filter(|violation| violation.property == property);
-    let partitions: BTreeSet<_> = violations.map(|violation| violation.partition).collect_set();
+    let partitions: SortedSet<_> = violations.map(|violation| violation.partition).collect_set();
     let sends = world.checks.ledger.sends().filter(|send| partitions.contains(&send.partition));
-    let writers: BTreeSet<_> = sends.map(|send| send.producer).collect_set();
+    let writers: SortedSet<_> = sends.map(|send| send.producer).collect_set();
     let mut producers: Vec<&Client> = Vec::new();
     for slot in writers.into_iter().map(|node| world.nodes.slot(node)) {
         let Some(client) = run.ready.names.clients.iter().find(|client| *client.name == *slot.name) else {

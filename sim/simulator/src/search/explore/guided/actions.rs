@@ -337,7 +337,7 @@ impl Run<'_> {
         let (root, kind) = (self.root, draw.weighed(0, &self.root.controller_faults));
         let names = controllers::names(&root.validated.scenario().cluster);
         // This also counts a controller that has only lost power, which errs on the side of fewer wiped disks.
-        let mut wiped = self.damaged().into_iter().filter(|name| names.contains(name)).collect_set();
+        let mut wiped = self.damaged().into_iter().filter(|name| names.contains(name)).collect_btree_set();
         let steps = controllers::fault(kind, draw, self.new_name(), (&names, &root.shape), &mut wiped);
         (!steps.is_empty() && self.injects(kind)).then_some(steps)
     }

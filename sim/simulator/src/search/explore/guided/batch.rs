@@ -15,8 +15,8 @@ use crate::scenarios::words::Span;
 use crate::search::explore::draw::Draws;
 use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{Outcome, Question};
+use kafka::collections::SortedMap;
 use kafka::time::{Micros, Time};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The trials to run from one state.
@@ -34,12 +34,12 @@ pub struct Trial {
     pub outcome: Outcome,
     pub plan: Arc<GuidedPlan>,
     /// The states that the trial reached.
-    pub states: BTreeMap<u64, Moment>,
+    pub states: SortedMap<u64, Moment>,
     pub failure: Option<Candidate>,
 }
 
 /// A failure whose cause has not been searched for.
-pub(super) struct Candidate {
+pub struct Candidate {
     /// A scenario that repeats the failure from the start.
     pub generated: GeneratedPlan,
     /// A hash of the violated property and the state of the affected partition. Failures with the same signature
@@ -178,5 +178,5 @@ fn failed_boot(question: &Question, root: &Root, number: u64) -> Trial {
     };
     let failure = outcome.fails().then_some(Candidate { generated, signature: 0, events: outcome.events });
     let plan = Arc::new(GuidedPlan { seed: root.seed, edition: root.edition, steps: Vec::new(), names: 0 });
-    Trial { outcome, plan, states: BTreeMap::new(), failure }
+    Trial { outcome, plan, states: SortedMap::new(), failure }
 }

@@ -7,8 +7,7 @@ use super::run::GuidedPlan;
 use super::states::{Area, Moment};
 use crate::engine::kernel::entropy::mix;
 use crate::search::explore::draw::Draw;
-use kafka::collections::{Collect, SharedSort};
-use std::collections::{BTreeMap, BTreeSet};
+use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use std::sync::Arc;
 
 /// The maximum number of states that keep a run. Beyond it, the most common states lose theirs.
@@ -53,12 +52,12 @@ pub struct Counts {
 /// The states that a search has reached.
 #[derive(Default)]
 pub struct Corpus {
-    counts: BTreeMap<u64, Counts>,
-    starts: BTreeMap<Area, Vec<Start>>,
+    counts: SortedMap<u64, Counts>,
+    starts: SortedMap<Area, Vec<Start>>,
     /// The index of each state in its list in `starts`.
-    places: BTreeMap<u64, usize>,
+    places: SortedMap<u64, usize>,
     /// The number of trials that have continued runs of each root, by the root's seed.
-    continued_roots: BTreeMap<u64, u64>,
+    continued_roots: SortedMap<u64, u64>,
 }
 
 impl Corpus {
@@ -68,7 +67,7 @@ impl Corpus {
     }
 
     /// Returns the counts of all states.
-    pub fn counts(&self) -> &BTreeMap<u64, Counts> {
+    pub fn counts(&self) -> &SortedMap<u64, Counts> {
         &self.counts
     }
 
@@ -76,7 +75,7 @@ impl Corpus {
     pub fn rarest(&self, most_plans: usize) -> Vec<&Start> {
         let mut starts: Vec<&Start> = self.starts.values().flatten().collect();
         starts.sort_by_cached_key(|start| (self.commonness(start), start.state));
-        let mut plans = BTreeSet::new();
+        let mut plans = SortedSet::new();
         starts.retain(|start| {
             let plan = Arc::as_ptr(&start.plan);
             plans.contains(&plan) || plans.len() < most_plans && plans.insert(plan)
@@ -91,7 +90,7 @@ impl Corpus {
 
     /// Adds the states that a trial has reached. `plan` is `None` for a trial that failed, because continuing its run
     /// would mostly repeat its failure.
-    pub fn add(&mut self, number: u64, plan: Option<&Arc<GuidedPlan>>, states: &BTreeMap<u64, Moment>) {
+    pub fn add(&mut self, number: u64, plan: Option<&Arc<GuidedPlan>>, states: &SortedMap<u64, Moment>) {
         let steps = plan.iter().flat_map(|plan| &plan.steps);
         let mut actions: Vec<_> = steps.filter_map(|timed| timed.chosen_at).collect();
         actions.shared_sort();

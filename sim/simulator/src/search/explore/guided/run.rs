@@ -20,7 +20,7 @@ use crate::search::explore::transactions;
 use crate::search::explore::trial::{NEVER_ENDS, PATIENCE, Question};
 use crate::search::explore::workload::Planned;
 use crate::simulation::World;
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedSet};
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
@@ -136,7 +136,7 @@ impl<'a> Run<'a> {
     pub fn branch(&mut self, from: Time, draw: Draw) {
         self.due.retain(|timed| timed.chosen_at.is_none_or(|at| at < from));
         let now = self.now();
-        let actions: BTreeSet<Time> = self.due.iter().filter_map(|timed| timed.chosen_at).collect_set();
+        let actions: SortedSet<Time> = self.due.iter().filter_map(|timed| timed.chosen_at).collect_set();
         for (place, action) in actions.into_iter().filter(|action| *action < now).enumerate() {
             if draw.in_ten(12 + place % 12, 8) {
                 self.open.push(self.due.extract_if(.., |timed| timed.chosen_at == Some(action)).collect());
@@ -287,7 +287,7 @@ impl<'a> Run<'a> {
         let nodes = &self.world().nodes;
         let brokers = nodes.broker_nodes().map(|(_, node)| node);
         let servers: BTreeSet<NodeId> =
-            brokers.chain(nodes.controllers().map(|(node, _)| node)).collect_set();
+            brokers.chain(nodes.controllers().map(|(node, _)| node)).collect_btree_set();
         let stopped =
             servers.into_iter().map(|node| nodes.slot(node)).filter(|slot| slot.status == Status::Down);
         stopped.map(|slot| Role::Node(slot.name.to_string()))

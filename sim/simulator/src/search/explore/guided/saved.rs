@@ -9,11 +9,11 @@ use crate::engine::kernel::signals::Message;
 use crate::scenarios::step::Step;
 use crate::search::explore::extensions::Edition;
 use crate::search::explore::trial::Question;
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The maximum number of runs in a file.
@@ -31,7 +31,7 @@ impl GuidedSearch<'_> {
     pub fn saved_corpus(&self) -> SavedCorpus {
         let mut plans: Vec<SavedPlan> = Vec::new();
         let mut roots = RootHashes::default();
-        let mut places: BTreeMap<*const GuidedPlan, usize> = BTreeMap::new();
+        let mut places: SortedMap<*const GuidedPlan, usize> = SortedMap::new();
         for start in self.corpus.rarest(MOST_SAVED_PLANS) {
             let place = *places.entry(Arc::as_ptr(&start.plan)).or_insert_with(|| {
                 let root = roots.of(self.question(), start.plan.edition, start.plan.seed);
@@ -95,7 +95,7 @@ struct SavedStart {
 
 /// The hashes of the roots that have been generated, by edition and seed.
 #[derive(Default)]
-pub struct RootHashes(BTreeMap<(Edition, u64), u64>);
+pub struct RootHashes(SortedMap<(Edition, u64), u64>);
 
 impl RootHashes {
     fn of(&mut self, question: &Question, edition: Edition, seed: u64) -> u64 {

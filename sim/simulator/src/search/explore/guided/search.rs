@@ -14,8 +14,7 @@ use crate::search::explore::part as place;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::progress::Progress;
 use crate::search::explore::trial::{Outcome, Question};
-use kafka::collections::SharedSort;
-use std::collections::BTreeMap;
+use kafka::collections::{SharedSort, SortedMap};
 
 /// The number of trials that continue from one state, or start from one new cluster.
 const BATCH: u64 = 4;
@@ -42,7 +41,7 @@ pub struct GuidedSearch<'a> {
     triage: Triage,
     /// For each property, the shortest failure whose analysis was abandoned, or was skipped although the established
     /// causes do not explain it. Each has the number of its trial.
-    not_analysed: BTreeMap<&'static str, (u64, Candidate)>,
+    not_analysed: SortedMap<&'static str, (u64, Candidate)>,
     /// The number of trials that have been given a number. A search that is stopped does not run the last ones.
     trials: u64,
     /// The number of trials that have run.
@@ -62,7 +61,7 @@ impl<'a> GuidedSearch<'a> {
             numbering: (first, part),
             corpus: Corpus::default(),
             triage: Triage::default(),
-            not_analysed: BTreeMap::new(),
+            not_analysed: SortedMap::new(),
             trials: 0,
             completed: 0,
             events: 0,

@@ -10,12 +10,12 @@ use crate::engine::kernel::entropy::mix;
 use crate::engine::kernel::signals::{Message, Signal};
 use crate::search::explore::coverage::Moves;
 use crate::simulation::World;
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::note::value::{Naming, Value};
 use kafka::note::{ControllerNote, GroupNote, Note, ReplicaNote, TransactionNote};
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The kinds of states. The search chooses a kind first, so that a kind with many states does not get all the trials.
@@ -67,7 +67,7 @@ const CASE_FIELDS: [&str; 6] = ["error", "reason", "state", "role", "api", "name
 #[derive(Clone, Default)]
 pub struct Observer {
     /// The states reached since [`Observer::start`]. `None` before that call and after [`Observer::stop`].
-    reached: Option<BTreeMap<u64, Moment>>,
+    reached: Option<SortedMap<u64, Moment>>,
     pub moves: Moves,
     /// The latest distinct messages, oldest first.
     pub recent: Vec<Message>,
@@ -77,8 +77,8 @@ pub struct Observer {
     pub is_rebalancing: bool,
     held: Vec<Held>,
     /// The latest event of each node, group and transactional id.
-    last_events: BTreeMap<u64, u64>,
-    replicas: BTreeMap<(TopicPartition, NodeId), ReplicaState>,
+    last_events: SortedMap<u64, u64>,
+    replicas: SortedMap<(TopicPartition, NodeId), ReplicaState>,
     /// Whether all of `replicas` has been updated in the current simulation event, which can have hundreds of notes.
     has_seen_all_replicas: bool,
 }
@@ -91,11 +91,11 @@ pub(super) fn combine(facts: &[u64]) -> u64 {
 impl Observer {
     /// Starts to collect states.
     pub fn start(&mut self) {
-        self.reached = Some(BTreeMap::new());
+        self.reached = Some(SortedMap::new());
     }
 
     /// Stops collecting states, and returns those collected.
-    pub fn stop(&mut self) -> BTreeMap<u64, Moment> {
+    pub fn stop(&mut self) -> SortedMap<u64, Moment> {
         self.reached.take().unwrap_or_default()
     }
 

@@ -22,7 +22,8 @@ use crate::search::causes::fixing_changes::Cause;
 use crate::search::causes::known::Known;
 use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{BUDGET, Outcome, Question};
-use std::collections::{BTreeMap, BTreeSet};
+use kafka::collections::{SortedMap, SortedSet};
+use std::collections::BTreeSet;
 
 /// The estimated cost of an analysis, as a multiple of the events of the failing run.
 const RERUNS_PER_ANALYSIS: u64 = 80;
@@ -37,13 +38,13 @@ const MOST_SIGNATURES: usize = 100_000;
 #[derive(Default)]
 pub(super) struct Triage {
     /// The causes that have been established.
-    causes: BTreeSet<Cause>,
+    causes: SortedSet<Cause>,
     /// The properties for which an analysis was completed.
     analysed: BTreeSet<&'static str>,
     /// The number of failures with each signature.
-    signatures: BTreeMap<u64, u64>,
+    signatures: SortedMap<u64, u64>,
     /// For each property, the failures that the established causes do not explain.
-    unexplained: BTreeMap<&'static str, Backoff>,
+    unexplained: SortedMap<&'static str, Backoff>,
     /// The estimated number of events of the reruns with the established fixes.
     rerun_events: u64,
     /// The number of events of the analyses.

@@ -5,7 +5,7 @@
 //! succeeds, and if the producer has not asked for the opposite outcome too.
 
 use super::{Begun, End, Transaction, Transactions};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,14 +17,14 @@ pub(in crate::observers::checkers) type TransactionKey = u64;
 /// The transactions of external clients that the checkers still need.
 #[derive(Clone, Default, Debug)]
 pub(super) struct ExternalTransactions {
-    all: BTreeMap<TransactionKey, Observed>,
+    all: SortedMap<TransactionKey, Observed>,
     /// The latest transaction of each producer, until its outcome is known.
-    current: BTreeMap<ProducerIdAndEpoch, TransactionKey>,
-    of_send: BTreeMap<SendId, TransactionKey>,
+    current: SortedMap<ProducerIdAndEpoch, TransactionKey>,
+    of_send: SortedMap<SendId, TransactionKey>,
     /// For each group and partition, the transactions with an offset that no later transaction has replaced.
-    with_offset: BTreeMap<(Arc<str>, TopicPartition), BTreeSet<TransactionKey>>,
+    with_offset: SortedMap<(Arc<str>, TopicPartition), SortedSet<TransactionKey>>,
     /// The producer ids that have been used in a transaction.
-    producer_ids: BTreeSet<i64>,
+    producer_ids: SortedSet<i64>,
     /// The groups whose committed offsets may come from something else than the known transactions.
     unjudged_groups: BTreeSet<Arc<str>>,
 }
@@ -36,7 +36,7 @@ struct Observed {
     /// Whether the producer has sent an EndTxn request to abort, and whether it has sent one to commit.
     asked: [bool; 2],
     /// The offsets that the producer has sent, and that the group coordinator has not accepted yet.
-    unconfirmed: BTreeSet<(Arc<str>, TopicPartition)>,
+    unconfirmed: SortedSet<(Arc<str>, TopicPartition)>,
 }
 
 impl ExternalTransactions {
@@ -76,7 +76,7 @@ impl Transactions {
         };
         external
             .all
-            .insert(self.now, Observed { transaction, asked: [false; 2], unconfirmed: BTreeSet::new() });
+            .insert(self.now, Observed { transaction, asked: [false; 2], unconfirmed: SortedSet::new() });
         external.current.insert(producer, self.now);
         external.producer_ids.insert(producer.0);
         self.now
@@ -188,7 +188,7 @@ impl Transactions {
 
     /// Returns the transactions that may have set a group's committed offset, of simulated and external producers.
     pub(in crate::observers::checkers) fn with_offsets(&self) -> impl Iterator<Item = &Transaction> {
-        let keys: BTreeSet<&TransactionKey> = self.external.with_offset.values().flatten().collect_set();
+        let keys: SortedSet<&TransactionKey> = self.external.with_offset.values().flatten().collect_set();
         let external = keys.into_iter().filter_map(|key| self.external.all.get(key));
         self.all().chain(external.map(|observed| &observed.transaction))
     }
@@ -207,7 +207,7 @@ impl Transactions {
     pub(in crate::observers::checkers) fn forget_external(&mut self, gone: impl Iterator<Item = SendId>) {
         let ExternalTransactions { all, current, of_send, with_offset, .. } = &mut self.external;
         gone.for_each(|send| _ = of_send.remove(&send));
-        let needed: BTreeSet<&TransactionKey> =
+        let needed: SortedSet<&TransactionKey> =
             of_send.values().chain(current.values()).chain(with_offset.values().flatten()).collect_set();
         all.retain(|key, _| needed.contains(key));
     }

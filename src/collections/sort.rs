@@ -1,41 +1,6 @@
-//! Sorting and collecting without compiling a sort for every call.
-//!
-//! The standard library compiles its stable sort, which is large, once for each closure. It also does so for each
-//! `collect` into a `BTreeMap`. These replacements have the same results, and all share one compiled sort.
-//!
-//! Internal: not covered by the compatibility promise.
+//! Stable sorts that all share one compiled sort.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
-
-/// Replaces `collect` for maps and sets.
-pub trait Collect: Iterator + Sized {
-    /// Collects pairs into a map. Of several values for one key, the last remains.
-    fn collect_map<K: Ord, V>(self) -> BTreeMap<K, V>
-    where
-        Self: Iterator<Item = (K, V)>,
-    {
-        let mut map = BTreeMap::new();
-        for (key, value) in self {
-            map.insert(key, value);
-        }
-        map
-    }
-
-    /// Collects values into a set.
-    fn collect_set(self) -> BTreeSet<Self::Item>
-    where
-        Self::Item: Ord,
-    {
-        let mut set = BTreeSet::new();
-        for value in self {
-            set.insert(value);
-        }
-        set
-    }
-}
-
-impl<I: Iterator> Collect for I {}
 
 /// Replaces the stable sorts of a slice. Where a sort takes a measurable part of a run, use the slice's own.
 pub trait SharedSort<T> {
@@ -105,8 +70,6 @@ mod tests {
                 let mut sorted = pairs.clone();
                 sorted.shared_sort_by_key(|(key, _)| *key);
                 assert_eq!(sorted, expected);
-                assert_eq!(pairs.iter().collect_set(), pairs.iter().collect());
-                assert_eq!(pairs.iter().copied().collect_map(), pairs.iter().copied().collect());
             }
         }
     }
