@@ -147,7 +147,6 @@ fn in_trie<K: JavaHash>(keys: Vec<K>, shift: u32) -> Vec<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::collections::SortedSet;
 
     #[test]
     fn producers_are_ordered_as_in_the_snapshots_of_real_brokers() {
@@ -174,7 +173,7 @@ mod tests {
     #[test]
     fn no_partition_gets_lost_among_many() {
         let topic = |number: i32| format!("topic-{}", number % 70);
-        let all: SortedSet<_> = (0..200).map(|number| TopicPartition::new(&topic(number), number)).collect();
+        let all: BTreeSet<_> = (0..200).map(|number| TopicPartition::new(&topic(number), number)).collect();
         for order in [HashOrder::Scala212, HashOrder::Scala213, HashOrder::Java] {
             let grouped = order.by_topic(&all, true);
             assert_eq!(grouped.len(), 70);

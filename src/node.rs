@@ -130,6 +130,7 @@ pub struct ReplyTo {
 /// An event that the simulator passes to a node, such as an incoming request or an expired timer. The node finishes
 /// handling one event before it gets the next.
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "the type is released, so its `Era` cannot be boxed")]
 pub enum Input {
     /// The node's process has started. It has no in-memory state, and its disk is as its previous process left it.
     Start,

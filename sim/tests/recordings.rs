@@ -21,10 +21,9 @@ use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
 
-/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+// The allocator of the `trial` command, which is faster than the system's for a simulation.
 #[cfg(feature = "cli")]
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use allocator as _;
 
 /// The directory of the test snapshots that list forced races.
 ///

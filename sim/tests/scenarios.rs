@@ -36,10 +36,9 @@ use trial::scenario::what_if;
 use trial::trace::Zoom;
 use trial::world::World;
 
-/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+// The allocator of the `trial` command, which is faster than the system's for a simulation.
 #[cfg(feature = "cli")]
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use allocator as _;
 
 /// The seeds that are run in addition to seed 0, unless an environment variable such as `TRIAL_SEEDS` selects others.
 const SEEDS: RangeInclusive<u64> = 1..=1;

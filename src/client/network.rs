@@ -302,15 +302,21 @@ impl NetworkClient {
             }
             self.close_if_idle(index, env);
         }
-        self.throttled.retain(|(_, until)| *until > env.now);
+        if !self.throttled.is_empty() {
+            self.throttled.retain(|(_, until)| *until > env.now);
+        }
         self.rebootstrap_if_triggered(env);
         self.maybe_update_metadata(env);
     }
 
     /// Returns when [`Self::poll`] must next be called, if no event arrives earlier.
+    #[inline]
     pub fn deadline(&self, now: Time) -> Time {
-        let gives_up = self.connections.iter().map(Connection::gives_up_at).min().unwrap_or(Time::NEVER);
-        gives_up.min(self.next_timer(now))
+        let mut earliest = self.next_timer(now);
+        for connection in &self.connections {
+            earliest = earliest.min(connection.gives_up_at());
+        }
+        earliest
     }
 
     /// Returns the time at which a producer's sender thread next wakes up to call [`Self::poll`]. This can be later
@@ -456,6 +462,7 @@ impl NetworkClient {
 
     /// Returns the index in `connections` of the connection to `to`. If the list has no such connection yet, first adds
     /// one in the disconnected state.
+    #[inline]
     fn connection(&mut self, to: Route) -> usize {
         self.connections.binary_search_by_key(&to, |connection| connection.route).unwrap_or_else(|index| {
             self.connections.insert(index, Connection::new(to));

@@ -97,7 +97,11 @@ impl Added {
 
 /// Returns the path of the segment file with the given suffix, such as `.log`.
 pub fn path(directory: &str, base: Offset, suffix: &str) -> String {
-    format!("{directory}/{:020}{suffix}", base.0)
+    // `{:020}` would write each zero separately, and the cleaner names thousands of files in a run.
+    const ZEROS: &str = "00000000000000000000";
+    let digits = base.0.unsigned_abs().to_string();
+    let sign = if base.0 < 0 { "-" } else { "" };
+    [directory, "/", sign, &ZEROS[sign.len() + digits.len()..], &digits, suffix].concat()
 }
 
 /// Parses the base offset from a file name, if the name is that of a segment file with this suffix.
@@ -152,7 +156,7 @@ pub(super) fn change_suffix(
     disk: &mut dyn Disk,
 ) -> Result<(), DiskError> {
     all_paths(directory, base)
-        .try_for_each(|path| unless_missing(disk.rename(&format!("{path}{from}"), &(path + to))))
+        .try_for_each(|path| unless_missing(disk.rename(&[&path, from].concat(), &(path + to))))
 }
 
 /// Deletes the files of the segment at `base` whose names end in the extra `suffix`, such as `.deleted`. With an empty

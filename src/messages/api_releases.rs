@@ -72,8 +72,12 @@ impl ApiKey {
     /// Returns the newest version of this API that both the local Kafka release and the peer's release support. Returns
     /// `None` if they have no version in common.
     pub fn version(self, own: &Era, peer: &Era) -> Option<i16> {
-        let newest = self.newest_version(own.release)?.min(self.newest_version(peer.release)?);
-        let oldest = self.oldest_version(own.release).max(self.oldest_version(peer.release));
+        let mut newest = self.newest_version(own.release)?;
+        let mut oldest = self.oldest_version(own.release);
+        if peer.release != own.release {
+            newest = newest.min(self.newest_version(peer.release)?);
+            oldest = oldest.max(self.oldest_version(peer.release));
+        }
         (oldest <= newest).then_some(newest)
     }
 }

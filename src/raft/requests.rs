@@ -369,18 +369,14 @@ impl RaftClient {
             _ if self.is_voter() && !self.fetches_to_find_leader() => return,
             _ if self.peers.values().any(|peer| peer.in_flight.is_some()) => return,
             _ => {
-                let free: Vec<NodeId> = self
-                    .config
-                    .voters
-                    .iter()
-                    .filter(|voter| voter.id != self.own)
-                    .map(|voter| voter.node)
-                    .filter(|node| !backs_off(node))
-                    .collect();
-                if free.is_empty() {
+                let others = self.config.voters.iter().filter(|voter| voter.id != self.own);
+                let mut free = others.map(|voter| voter.node).filter(|node| !backs_off(node));
+                let count = free.clone().count() as u64;
+                if count == 0 {
                     return;
                 }
-                free[(env.entropy.draw(Purpose::LeastLoadedNode) % free.len() as u64) as usize]
+                let chosen = env.entropy.draw(Purpose::LeastLoadedNode) % count;
+                free.nth(chosen as usize).expect("the index is below the number of free voters")
             }
         };
         let request =
@@ -455,6 +451,9 @@ impl RaftClient {
     /// Sends BeginQuorumEpoch to the voters that have not acknowledged this leader.
     pub(super) fn send_begin_quorum_epoch(&mut self, env: &mut Env<'_>) {
         let Role::Leader(leader) = &self.role else { return };
+        if leader.unheard.is_empty() {
+            return;
+        }
         for id in leader.unheard.clone() {
             let Some(to) = self.config.node(id) else { continue };
             let request = |client: &RaftClient| {

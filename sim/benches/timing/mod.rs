@@ -1,7 +1,6 @@
 //! Shared by the benchmarks: the allocator that the `trial` command uses, and timing functions.
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use allocator as _;
 
 /// Returns the shortest time of `rounds` runs, in seconds. The shortest run is the least affected by other load.
 #[allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a benchmark measures real time")]

@@ -10,6 +10,7 @@ use crate::time::{Micros, Time};
 impl NetworkClient {
     /// Sets `connections.max.idle.ms`. With `None`, idle connections stay open.
     pub(crate) fn set_max_idle(&mut self, max_idle: Option<Micros>) {
+        assert!(self.connections.is_empty(), "the idle timeout must be set before the first connection");
         self.max_idle = max_idle;
     }
 
@@ -24,6 +25,10 @@ impl NetworkClient {
     /// Returns the earliest time at which a connection reaches `connections.max.idle.ms`.
     #[inline]
     pub(super) fn next_idle(&self) -> Time {
+        // The clients inside brokers and controllers have no idle timeout, and are asked after every event.
+        if self.max_idle.is_none() {
+            return Time::NEVER;
+        }
         self.idle_at.iter().copied().min().unwrap_or(Time::NEVER)
     }
 

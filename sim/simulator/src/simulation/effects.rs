@@ -49,7 +49,12 @@ impl World {
     pub(super) fn apply_effect(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         match effect {
-            Effect::Send { .. } => self.send(node, id, leaves, effect),
+            Effect::Send { to, channel, call, version, expects_answer, request } => {
+                // A request is large, so it is moved only once, into its box.
+                let request = self.kernel.scratch.requests.pack(request);
+                let packet = Packet::Request { call, version, expects_answer, request };
+                self.send(id, (node, to, channel), packet, leaves);
+            }
             Effect::Reply { to, response } => self.reply(node, id, leaves, to, response),
             Effect::Connect { to, channel } => {
                 assert!(
@@ -90,12 +95,17 @@ impl World {
     }
 
     #[inline]
-    fn send(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
-        let Effect::Send { to, channel, call, version, expects_answer, request } = effect else {
-            unreachable!("the caller passes only Effect::Send");
+    fn send(
+        &mut self,
+        id: EventId,
+        (node, to, channel): (NodeId, NodeId, Channel),
+        packet: Packet,
+        leaves: Time,
+    ) {
+        let Packet::Request { call, expects_answer, ref request, .. } = packet else {
+            unreachable!("the caller passes only requests");
         };
-        let request = self.kernel.scratch.requests.pack(request);
-        if let Request::Produce(produce) = &*request
+        if let Request::Produce(produce) = &**request
             && !expects_answer
         {
             self.checks.ledger.leaves_unanswered(produce);
@@ -108,7 +118,6 @@ impl World {
             }
             return;
         };
-        let packet = Packet::Request { call, version, expects_answer, request };
         self.transmit_request(id, (node, to, channel), (connection, alive), packet, leaves);
     }
 

@@ -12,8 +12,7 @@ use kafka::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetF
 use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use kafka::messages::{Request, Response};
 use kafka::time::Micros;
-use simulator::engine::kernel::encoding::error;
-use simulator::engine::kernel::hash::{RunningHash, two};
+use simulator::engine::kernel::hash::RunningHash;
 use std::sync::Arc;
 
 /// Test helper that adds `$message` to the list `$all`, and then adds one modified copy of the message for each

@@ -6,7 +6,8 @@ use kafka::phases::Periodic;
 use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
-use simulator::engine::kernel::entropy::{Domain, Entropy, WORD_BITS, WORDS, chacha8, mix, up_to};
+use simulator::engine::kernel::chacha::{WORDS, chacha8};
+use simulator::engine::kernel::entropy::{Domain, Entropy, WORD_BITS, mix, up_to};
 
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);

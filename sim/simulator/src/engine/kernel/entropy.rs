@@ -14,11 +14,8 @@
 //!
 //! Blocks are kept in a small cache. The cache affects no result, so a clone of the simulation starts with an empty
 //! one.
-//!
-//! This module implements ChaCha8 itself, to compute one block at a time. The `rand_chacha` crate computes four blocks
-//! after every seek. Most links carry too little traffic to use the other three. A test checks that both
-//! implementations give the same blocks.
 
+use super::chacha::{WORDS, chacha8};
 use kafka::ids::NodeId;
 use kafka::node::Purpose;
 use kafka::phases::Periodic;
@@ -54,6 +51,8 @@ pub(crate) enum RecordPart {
 
 /// The source of all random values in a run: a random-access table that is computed from the seed.
 pub struct Entropy {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub key: [u32; 8],
     /// The bits that are inverted in the random values of identifiers, such as topic ids. Usually there are none.
     identifier_mask: u64,
@@ -69,8 +68,6 @@ struct Line {
     words: [u32; WORDS],
 }
 
-/// The number of 32-bit words in a ChaCha8 block.
-pub const WORDS: usize = 16;
 /// The size of the cache of random ChaCha8 output blocks, as a power of two. With 2^8 entries, a few hundred network
 /// links can share the cache with few collisions.
 const LINE_INDEX_BITS: u32 = 8;
@@ -82,41 +79,6 @@ impl Clone for Entropy {
     fn clone(&self) -> Self {
         Entropy { key: self.key, identifier_mask: self.identifier_mask, cache: Vec::new() }
     }
-}
-
-/// Computes one output block of the ChaCha8 cipher, which the simulator uses as its source of random values.
-pub fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
-    #[inline(always)]
-    fn quarter_round(x: &mut [u32; WORDS], a: usize, b: usize, c: usize, d: usize) {
-        x[a] = x[a].wrapping_add(x[b]);
-        x[d] = (x[d] ^ x[a]).rotate_left(16);
-        x[c] = x[c].wrapping_add(x[d]);
-        x[b] = (x[b] ^ x[c]).rotate_left(12);
-        x[a] = x[a].wrapping_add(x[b]);
-        x[d] = (x[d] ^ x[a]).rotate_left(8);
-        x[c] = x[c].wrapping_add(x[d]);
-        x[b] = (x[b] ^ x[c]).rotate_left(7);
-    }
-    let [k0, k1, k2, k3, k4, k5, k6, k7] = *key;
-    let [b0, b1, s0, s1] = [block as u32, (block >> 32) as u32, stream as u32, (stream >> 32) as u32];
-    // The first four words are ChaCha's constant, the ASCII text "expand 32-byte k".
-    let input =
-        [0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574, k0, k1, k2, k3, k4, k5, k6, k7, b0, b1, s0, s1];
-    let mut x = input;
-    for _ in 0..4 {
-        quarter_round(&mut x, 0, 4, 8, 12);
-        quarter_round(&mut x, 1, 5, 9, 13);
-        quarter_round(&mut x, 2, 6, 10, 14);
-        quarter_round(&mut x, 3, 7, 11, 15);
-        quarter_round(&mut x, 0, 5, 10, 15);
-        quarter_round(&mut x, 1, 6, 11, 12);
-        quarter_round(&mut x, 2, 7, 8, 13);
-        quarter_round(&mut x, 3, 4, 9, 14);
-    }
-    for index in 0..WORDS {
-        x[index] = x[index].wrapping_add(input[index]);
-    }
-    x
 }
 
 impl Entropy {

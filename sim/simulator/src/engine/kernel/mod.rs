@@ -3,10 +3,10 @@
 //!
 //! 1. Take the earliest entry from the [`queue`], and advance virtual time to it. An entry is a packet's arrival, a
 //!    command, or a time at which a node needs the CPU.
-//! 2. Call the target process's `step` function to handle the entry ([`step`]). If the process is busy, the entry first
-//!    waits in its inbox. Handling one entry is called an *event*.
-//! 3. Carry out, in order, the actions that the process requested ([`effects`]). Its messages leave the node after the
-//!    simulated CPU time of the event has elapsed.
+//! 2. Call the target process's `step` function to handle the entry (`simulation/step.rs`). If the process is busy, the
+//!    entry first waits in its inbox. Handling one entry is called an *event*.
+//! 3. Carry out, in order, the actions that the process requested (`simulation/effects.rs`). Its messages leave the
+//!    node after the simulated CPU time of the event has elapsed.
 //! 4. Check the correctness properties on the changed state, and report the event to the event recorder.
 //! 5. Add the event to the run hash, which is used to check determinism ([`hash`], [`encoding`]).
 //!
@@ -18,6 +18,7 @@
 
 mod boxes;
 pub mod calendar;
+pub mod chacha;
 pub mod changes;
 pub mod clock;
 pub mod encoding;
