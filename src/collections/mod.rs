@@ -1,10 +1,10 @@
 //! The maps, sets and sorts of the optimized packages. They have the results of the standard library's, and compile to
 //! a fraction of its code.
 //!
-//! The standard library compiles a whole B-tree for each pair of key and value types, and a whole sort for each closure.
-//! A cluster has hundreds of both. [`SortedMap`] and [`SortedSet`] keep their entries in short sorted vectors instead.
-//! A single vector, as in the crates `sorted_vector_map` and `litemap`, would make each insertion into a map of many
-//! partitions or groups move half of that map. `BTreeMap` remains where a released item shows it.
+//! The standard library compiles a whole B-tree for each pair of key and value types, and a whole sort for each
+//! closure. A cluster has hundreds of both. [`SortedMap`] and [`SortedSet`] keep their entries in short sorted vectors
+//! instead. A single vector, as in the crates `sorted_vector_map` and `litemap`, would make each insertion into a map
+//! of many partitions or groups move half of that map. `BTreeMap` remains where a released item shows it.
 //!
 //! Internal: not covered by the compatibility promise.
 

@@ -3,6 +3,15 @@
 
 use super::*;
 
+/// A rule without its type. The methods of [`Rules`] work on these rows, so that they are compiled once, and not once
+/// for each rule.
+struct Row {
+    name: &'static str,
+    about: &'static str,
+    subject: Subject,
+    values: &'static [RuleValue],
+}
+
 macro_rules! rules {
     ($($field:ident: $rule:path,)* [minor] $($minor_field:ident: $minor_rule:path,)*) => {
         rules! { $($field: $rule,)* $($minor_field: $minor_rule,)* }
@@ -26,35 +35,78 @@ macro_rules! rules {
         #[derive(Copy, Clone, PartialEq, Eq, Hash, Debug)]
         pub struct Rules { $(#[doc = concat!("See [`", stringify!($rule), "`].")] pub $field: $rule,)* }
 
+        /// The position of each rule in `ROWS`, by the name of its field.
+        #[allow(non_camel_case_types, reason = "the variants are named after fields")]
+        enum Position { $($field,)* }
+
+        const COUNT: usize = [$(Position::$field,)*].len();
+
+        static ROWS: [Row; COUNT] = [$(Row {
+            name: <$rule as Rule>::NAME,
+            about: <$rule as Rule>::ABOUT,
+            subject: <$rule as Rule>::SUBJECT,
+            values: <$rule>::DESCRIPTIONS,
+        },)*];
+
         impl Rules {
-            /// Returns the settings that make the simulator behave like the given Kafka release.
-            pub fn of(release: Release) -> Rules {
-                Rules { $($field: Rule::of(release),)* }
+            /// Returns the index of each rule's value, in the order of `ROWS`.
+            fn indexes(&self) -> [u8; COUNT] {
+                [$(self.$field as u8,)*]
             }
 
-            /// Overrides the value of one release-dependent rule, given by its name or its alias.
-            ///
-            /// # Errors
-            /// If there is no such rule, or no such value of it.
-            pub fn set(&mut self, rule: &str, value: &str) -> Result<(), UnknownRule> {
-                let rule = original_name(rule);
-                $(if rule == <$rule as Rule>::NAME {
-                    return set_value(&mut self.$field, value);
-                })*
-                Err(UnknownRule::Rule(rule.to_owned()))
-            }
-
-            /// Returns the name and the current value of each release-specific Kafka behaviour, in declaration order.
-            pub fn values(&self) -> Vec<(&'static str, &'static str)> {
-                vec![$((<$rule as Rule>::NAME, self.$field.name()),)*]
-            }
-
-            /// Describes every behaviour that differs between Kafka releases, with all its possible values.
-            pub fn list() -> Vec<RuleInfo> {
-                vec![$(RuleInfo::of::<$rule>(),)*]
+            fn from_indexes(indexes: &[u8; COUNT]) -> Rules {
+                Rules { $($field: <$rule as Rule>::VALUES[indexes[Position::$field as usize] as usize].0,)* }
             }
         }
     };
+}
+
+impl Rules {
+    /// Returns the settings that make the simulator behave like the given Kafka release.
+    pub fn of(release: Release) -> Rules {
+        let mut indexes = [0; COUNT];
+        for (index, row) in indexes.iter_mut().zip(&ROWS) {
+            let found = row.values.iter().position(|value| release.is_in(value.ranges));
+            *index = found.expect("the ranges of a rule cover every release") as u8;
+        }
+        Rules::from_indexes(&indexes)
+    }
+
+    /// Overrides the value of one release-dependent rule, given by its name or its alias.
+    ///
+    /// # Errors
+    /// If there is no such rule, or no such value of it.
+    pub fn set(&mut self, rule: &str, value: &str) -> Result<(), UnknownRule> {
+        let rule = original_name(rule);
+        let Some(position) = ROWS.iter().position(|row| row.name == rule) else {
+            return Err(UnknownRule::Rule(rule.to_owned()));
+        };
+        let row = &ROWS[position];
+        let Some(index) = row.values.iter().position(|known| known.name == value) else {
+            return Err(UnknownRule::Value { rule: row.name, given: value.to_owned() });
+        };
+        let mut indexes = self.indexes();
+        indexes[position] = index as u8;
+        *self = Rules::from_indexes(&indexes);
+        Ok(())
+    }
+
+    /// Returns the name and the current value of each release-specific Kafka behaviour, in declaration order.
+    pub fn values(&self) -> Vec<(&'static str, &'static str)> {
+        let rows = ROWS.iter().zip(self.indexes());
+        rows.map(|(row, index)| (row.name, row.values[usize::from(index)].name)).collect()
+    }
+
+    /// Describes every behaviour that differs between Kafka releases, with all its possible values.
+    pub fn list() -> Vec<RuleInfo> {
+        let describe = |row: &Row| RuleInfo {
+            name: row.name,
+            about: row.about.trim_start(),
+            subject: row.subject,
+            values: row.values.to_vec(),
+        };
+        ROWS.iter().map(describe).collect()
+    }
 }
 
 rules! {

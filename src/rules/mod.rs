@@ -27,22 +27,33 @@ macro_rules! rule {
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum $rule { $($(#[doc = $value_doc])* $value,)* }
 
-        impl $crate::rules::Rule for $rule {
-            const NAME: &'static str = $rule_name;
-            const ABOUT: &'static str = concat!($($doc),*);
-            const SUBJECT: $crate::rules::Subject = $crate::rules::Subject::$subject;
-            const VALUES: &'static [(Self, $crate::rules::RuleValue)] = &[$((
-                $rule::$value,
+        impl $rule {
+            /// The description of each variant, in the order of the variants.
+            pub(in crate::rules) const DESCRIPTIONS: &'static [$crate::rules::RuleValue] = &[$(
                 $crate::rules::RuleValue {
                     name: $name,
                     source: $source,
                     about: concat!($($value_doc),*),
                     ranges: &[$($range),*],
                 },
-            ),)*];
+            )*];
+        }
+
+        impl $crate::rules::Rule for $rule {
+            const NAME: &'static str = $rule_name;
+            const ABOUT: &'static str = concat!($($doc),*);
+            const SUBJECT: $crate::rules::Subject = $crate::rules::Subject::$subject;
+            const VALUES: &'static [(Self, $crate::rules::RuleValue)] =
+                &[$(($rule::$value, $rule::DESCRIPTIONS[$rule::$value as usize]),)*];
+
+            #[inline]
+            fn value(self) -> &'static $crate::rules::RuleValue {
+                &$rule::DESCRIPTIONS[self as usize]
+            }
         }
 
         impl std::fmt::Display for $rule {
+            #[inline]
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 f.pad($crate::rules::Rule::name(*self))
             }
@@ -183,34 +194,11 @@ pub struct RuleInfo {
     pub values: Vec<RuleValue>,
 }
 
-/// Sets one rule. Inlined for all rules, this would make one function that is very slow to compile.
-#[inline(never)]
-fn set_value<R: Rule>(rule: &mut R, value: &str) -> Result<(), UnknownRule> {
-    *rule = R::parse(value).ok_or_else(|| unknown_value(R::NAME, value))?;
-    Ok(())
-}
-
-#[inline(never)]
-fn unknown_value(rule: &'static str, value: &str) -> UnknownRule {
-    UnknownRule::Value { rule, given: value.to_owned() }
-}
-
 impl RuleInfo {
     /// Describes the release-specific Kafka behaviour `R` and all its alternatives.
     pub fn of<R: Rule>() -> RuleInfo {
-        RuleInfo::new(R::NAME, R::ABOUT, R::SUBJECT, R::VALUES.len(), |index| R::VALUES[index].1)
-    }
-
-    /// The part of [`RuleInfo::of`] that is compiled once for all rules.
-    #[inline(never)]
-    fn new(
-        name: &'static str,
-        about: &'static str,
-        subject: Subject,
-        count: usize,
-        value: fn(usize) -> RuleValue,
-    ) -> RuleInfo {
-        RuleInfo { name, about: about.trim_start(), subject, values: (0..count).map(value).collect() }
+        let values = R::VALUES.iter().map(|(_, value)| *value).collect();
+        RuleInfo { name: R::NAME, about: R::ABOUT.trim_start(), subject: R::SUBJECT, values }
     }
 }
 
