@@ -6,18 +6,11 @@ use crate::harness::history::audit::{Audit, LostRecord, ViolationEntry};
 use crate::harness::history::{ClusterHistory, Entry, State};
 use kafka::coordinator::is_internal;
 use kafka::time::Time;
+use simulator::observers::checkers::PropertyClass;
+use simulator::observers::checkers::list::class_of;
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::search::causes::failure::Failure;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The properties about what a consumer receives. One of them, at an input record, means that the service may not have
-/// received that record, or has received it wrongly. The properties of share groups count too.
-const OF_READS: [&str; 4] =
-    ["consistent-read", "committed-read", "offset-unique", "read-below-high-watermark"];
-
-/// The properties about which batches a log has, and in which order.
-const OF_WRITES: [&str; 5] =
-    ["appended-once", "exactly-once-append", "producer-order", "whole-transaction", "fenced-producer"];
 
 /// The places of something, by topic and partition.
 type Offsets<'a> = BTreeMap<(&'a str, i32), BTreeSet<i64>>;
@@ -62,14 +55,22 @@ impl<'a> Damage<'a> {
     }
 
     fn add(&mut self, violation: &'a ViolationEntry) {
-        let property = violation.property;
+        // An internal topic has the state of a coordinator, whichever property it violates.
+        let class = if is_internal(&violation.topic) {
+            PropertyClass::CoordinatorState
+        } else {
+            class_of(violation.property).expect("a violation names a property")
+        };
         let partition = (violation.topic.as_str(), violation.partition);
-        if is_internal(&violation.topic) || property == "coordinator-loads" {
-            self.coordinator_failures.push(Time(violation.at_ms * 1000));
-        } else if OF_READS.contains(&property) || property.starts_with("share-") {
-            self.misread.entry(partition).or_default().insert(violation.offset);
-        } else if OF_WRITES.contains(&property) {
-            self.miswritten.entry(partition).or_default().insert(violation.offset);
+        match class {
+            PropertyClass::Reads => {
+                self.misread.entry(partition).or_default().insert(violation.offset);
+            }
+            PropertyClass::Writes => {
+                self.miswritten.entry(partition).or_default().insert(violation.offset);
+            }
+            PropertyClass::CoordinatorState => self.coordinator_failures.push(Time(violation.at_ms * 1000)),
+            PropertyClass::Cluster => {}
         }
     }
 

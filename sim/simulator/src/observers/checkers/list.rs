@@ -1,8 +1,8 @@
 //! The list of all properties.
 
-use super::PropertyInfo;
 use super::properties::*;
 use super::share::properties::*;
+use super::{PropertyClass, PropertyInfo};
 
 /// Takes a list of modules, one for each checked property. Defines the list of all properties (`PROPERTIES`), and an
 /// enum that gives each property's index in that list.
@@ -10,6 +10,9 @@ macro_rules! properties {
     ($($module:ident,)*) => {
         /// All properties, in the order in which the documentation lists them.
         pub const PROPERTIES: &[PropertyInfo] = &[$($module::INFO,)*];
+
+        /// The class of each property in `PROPERTIES`. It is no field of `PropertyInfo`, because that type is released.
+        const CLASSES: &[PropertyClass] = &[$($module::CLASS,)*];
 
         /// The index of each property in `PROPERTIES`, by the name of its module.
         #[allow(non_camel_case_types, reason = "the variants are named after modules")]
@@ -109,4 +112,10 @@ properties! {
     operations_finish,
     members_join,
     writes_succeed,
+}
+
+/// Returns the class of the property with this name, if there is one.
+pub fn class_of(name: &str) -> Option<PropertyClass> {
+    let info = PROPERTIES.iter().find(|info| info.name == name)?;
+    Some(CLASSES[info.number])
 }

@@ -86,6 +86,20 @@ pub enum PropertyKind {
     Liveness,
 }
 
+/// What a violation of a property can do to the records of an application. The harness does not blame a service for
+/// what such a violation explains.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum PropertyClass {
+    /// A consumer may not have received the record at the violation's offset, or has received it wrongly.
+    Reads,
+    /// The log has a batch that it should not have, or has it out of order.
+    Writes,
+    /// A coordinator may have wrong committed offsets, or wrong outcomes of transactions.
+    CoordinatorState,
+    /// The violation alone changes no record. A loss that follows from it is found by the audit of the records.
+    Cluster,
+}
+
 /// The description of a property that the simulator checks: its name, what it guarantees, the exceptions to it, and the
 /// Kafka releases to which it applies.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -159,7 +173,22 @@ pub struct Context<'a> {
     findings: &'a mut Vec<Finding>,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    /// Returns the context of one event. The checks add their violations to `findings`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn new(
+        at: Time,
+        event: EventId,
+        nodes: &'a Nodes,
+        ledger: &'a Ledger,
+        force: &'a [bool],
+        findings: &'a mut Vec<Finding>,
+    ) -> Context<'a> {
+        Context { at, event, nodes, ledger, force, findings }
+    }
+
     /// Returns whether a property is checked in this run.
     fn in_force(&self, info: &PropertyInfo) -> bool {
         self.force[info.number]
@@ -200,10 +229,14 @@ impl Context<'_> {
 /// All property checkers of a run, and the record of what producers sent.
 #[derive(Clone)]
 pub struct Checks {
-    force: Arc<[bool]>,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub force: Arc<[bool]>,
     /// The properties that are not checked because only some of the releases in the run guarantee them.
     release_dependent: Arc<BTreeSet<&'static str>>,
-    on: bool,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub on: bool,
     /// The replicas that the last event deleted, or whose role, ISR or `min.insync.replicas` it changed.
     pub(crate) role_or_isr_changed: Vec<(NodeId, TopicPartition)>,
     /// The last observed state of every replica, and the committed log of every partition.
@@ -221,6 +254,8 @@ pub struct Checks {
     no_silent_gap: no_silent_gap::NoSilentGap,
     reset_for_cause: reset_for_cause::ResetForCause,
     bounded_poll_rate: bounded_poll_rate::BoundedPollRate,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub groups: groups_seen::GroupsSeen,
     one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
     at_least_once: at_least_once::AtLeastOnce,
@@ -228,7 +263,9 @@ pub struct Checks {
     client_side: client_side::ClientSide,
     stable_offset_monotone: stable_offset_monotone::StableOffsetMonotone,
     moved_clocks: Arc<isr_shrinks::Moved>,
-    clocks: clocks::Clocks,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub clocks: clocks::Clocks,
     accepted_requests: one_active_controller::AcceptedRequests,
     quorum: quorum_seen::QuorumSeen,
     unfenced_isr: unfenced_isr::UnfencedIsr,
@@ -236,7 +273,9 @@ pub struct Checks {
     owed_responses: Vec<owed_responses::OwedResponse>,
     rebuilds: rebuilds::Rebuilds,
     found: Arc<SortedSet<(&'static str, TopicPartition, Offset)>>,
-    violations: Arc<Vec<Violation>>,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub violations: Arc<Vec<Violation>>,
     full: Option<Box<full::Full>>,
 }
 
@@ -628,6 +667,8 @@ impl Checks {
         }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn record_violations(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
         for finding in findings {
             let Finding { property, partition, offset, report } = finding;

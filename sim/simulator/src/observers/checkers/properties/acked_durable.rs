@@ -11,7 +11,7 @@
 //! `leader-completeness` is usually violated earlier, at the election that causes the loss. `acked-durable` marks the
 //! moment after which the record cannot be recovered.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::audit::{Audit, RecordFate};
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, duplicate, find};
@@ -33,6 +33,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to: data losses that the settings allow, such as an unclean \
          leader election; records sent with acks=0 or acks=1",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, broker } = delivery else { return };

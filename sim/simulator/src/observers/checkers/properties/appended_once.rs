@@ -9,7 +9,7 @@
 //! Each batch that a leader appends is compared only with the few batches before it in the log. That is cheap, and a
 //! bug that appends a batch twice puts the two copies next to each other.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log};
 use crate::observers::checkers::memory::history::Change;
@@ -31,6 +31,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a batch is no longer checked once its producer has received the acknowledgement or has given \
          up. Records that the application passes to send() twice are not checked",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
 
 /// The number of preceding batches that are searched for a duplicate when a leader appends a batch.
 const LOOKBACK: usize = 8;

@@ -7,7 +7,7 @@
 //! The application is at fault if it commits too early. It is also at fault if it passes records to other threads while
 //! `enable.auto.commit` commits their offsets. Kafka is at fault if committed offsets are lost.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::facts::{Handed, LifeEvent};
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
@@ -35,6 +35,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          the resulting offset reset (auto.offset.reset), or with seek(). If a topic is deleted and created \
          again, offsets that were committed for the old topic are not checked",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 type Key = (Arc<str>, TopicPartition);
 type Held = (Key, Range<i64>);

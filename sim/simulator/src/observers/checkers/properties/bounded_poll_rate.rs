@@ -7,7 +7,7 @@
 //! So the checker counts the iterations in which the client received nothing, not the application's calls. The
 //! simulator combines consecutive iterations of that kind into one event, and reports their number to the checker.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
 use crate::observers::checkers::memory::groups_seen::offsets_partition;
 use crate::observers::checkers::memory::history::History;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "this property does not apply to consumers without a group",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The maximum number of iterations per second of the loop inside `poll`. At this rate the loop uses a tenth of a CPU
 /// or more. A consumer that blocks correctly needs about ten iterations per second. The limit is high enough to

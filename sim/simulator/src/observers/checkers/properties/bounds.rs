@@ -1,6 +1,6 @@
 //! `bounds`: 0 <= log start offset <= high watermark <= log end offset, and recovery point <= log end offset.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -19,6 +19,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to a replica that has received no partition state from the \
          controller since its broker started",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub(in crate::observers::checkers) fn on_change(

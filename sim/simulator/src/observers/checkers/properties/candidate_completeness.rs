@@ -7,7 +7,7 @@
 //! broker is not checked until it has heard from the controller. By then the controller has either fenced the broker or
 //! elected it.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog, Drop};
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::Role;
@@ -26,6 +26,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          restarted and lost records is not checked until it hears from the controller. A replica is not \
          checked once a reassignment removes it",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The maximum number of missing records that a report names.
 const MOST_NAMED: usize = 4;

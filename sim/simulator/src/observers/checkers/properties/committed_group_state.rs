@@ -1,7 +1,7 @@
 //! `committed-group-state`: the coordinator of Kafka 4.0 and later takes a write as committed only when the high
 //! watermark has passed it. Its responses wait for that, so none shows what a failover could lose.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -17,6 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-848",
     excused: "a classic group's JoinGroup response is not written to the log",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks that a coordinator which waits for no write has no record above the high watermark.
 pub(in crate::observers::checkers) fn on_replica_changed(

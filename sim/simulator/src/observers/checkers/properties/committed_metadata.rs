@@ -6,7 +6,7 @@
 //! With a static voter set, a controller whose disk was wiped still votes. Its vote can elect a leader that lacks
 //! committed records (KAFKA-14077).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property is not checked in clusters with ZooKeeper, or when half or more of the \
          controllers have lost records from their disks",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     if !leading.begins || !leading.is_newest {

@@ -3,7 +3,7 @@
 //! A consumer that was removed from the group, or has missed a generation, may still believe that it owns a partition.
 //! Its commits must be rejected, because the new owner is at a different position.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
 use crate::observers::checkers::memory::groups_seen::{GroupSeen, GroupsSeen, Owner, current};
 use crate::observers::checkers::memory::history::History;
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to a member that owned the partition when it sent the commit, or to a \
          fenced member of a consumer group that has no members",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Called when a consumer receives a successful response to an offset commit. Checks that the consumer owned the
 /// partition for which it committed.

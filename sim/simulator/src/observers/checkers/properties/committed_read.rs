@@ -10,7 +10,7 @@
 //! To find a record's transaction, the checker needs the `send()` call that produced the record. It finds the call by
 //! the acknowledged batch, or by the value of the call's first record. That value must be unique.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Process};
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::ledger::{Ledger, Send};
@@ -34,6 +34,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to a transaction whose commitTransaction() has not returned, or \
          threw an exception",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 
 /// Returns whether the node is a consumer with `isolation.level=read_committed`.
 pub(in crate::observers::checkers) fn reads_committed(node: NodeId, nodes: &Nodes) -> bool {

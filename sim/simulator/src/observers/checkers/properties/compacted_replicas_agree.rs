@@ -16,7 +16,7 @@
 //! Only the offsets that both replicas have and that are committed count, so replicas may compact and apply retention
 //! at different times.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::cleanup::{CleanupHistory, first_at};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, first_disagreement};
 use crate::observers::checkers::memory::contents::{Entry, Held, Marker, key_name};
@@ -40,6 +40,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          committed records, an unclean leader election or disk damage. The comparison skips replicas that \
          violate the `log-matching` property, and records that retention has deleted on either replica",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns the first offset of a producer id's open transaction on a node, according to the broker's producer state.
 pub(in crate::observers::checkers) type OpenTransaction<'a> = &'a dyn Fn(NodeId, i64) -> Option<Offset>;
@@ -102,6 +104,8 @@ struct Replica<'a> {
 }
 
 impl<'a> Replica<'a> {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn of(
         seen: &'a Seen,
         cleanup: &'a CleanupHistory,
@@ -267,6 +271,8 @@ impl Pair<'_> {
         }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn report(
         &self,
         offset: Offset,

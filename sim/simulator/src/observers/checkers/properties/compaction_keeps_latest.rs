@@ -12,7 +12,7 @@
 //! checker reports that removal only if the replica then truncates the later record. It reports nothing if another
 //! committed record has replaced the removed one.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::cleanup::{AtRisk, CleanupHistory, Removal, RemovalCause};
 use crate::observers::checkers::memory::clocks::Clock;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
@@ -37,6 +37,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "does not apply to: records without a key; a value whose successor was committed and then lost. \
          delete.retention.ms is not checked on a broker whose clock has jumped back or drifts",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The maximum number of batches to search when estimating the age of a tombstone or a transaction marker. The checker
 /// searches the log backwards for a batch whose `send()` call is known, and uses the time of that call.

@@ -1,6 +1,6 @@
 //! `complete-target`: the target assignment of a consumer group fits what its members subscribe to.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
 use kafka::collections::SortedMap;
 use kafka::era::Release;
@@ -20,6 +20,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a target assignment is not checked while the group epoch is ahead of it, before a heartbeat has \
          noticed a change of the topics, or before a new pattern is matched",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns what is wrong with the assignment of a consumer group.
 pub(in crate::observers::checkers) fn check(view: GroupView<'_>, group: &ConsumerGroup) -> Option<String> {

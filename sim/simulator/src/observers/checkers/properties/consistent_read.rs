@@ -1,6 +1,6 @@
 //! `consistent-read`: a record that a consumer has read stays in the log.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
@@ -18,6 +18,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to data losses that the settings allow, such as an unclean leader \
          election",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 
 /// Reports a violation if a consumer receives records that were lost from the partition while the fetch response was in
 /// flight.

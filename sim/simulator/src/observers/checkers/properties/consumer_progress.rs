@@ -1,7 +1,7 @@
 //! `consumer-progress`: a consumer group keeps committing offsets while it has records to read.
 
 use super::stable_offset_arrives::last_stable;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::excuse::is_blocked_transform;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
@@ -31,6 +31,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          no leader; the group has no coordinator; all its applications have stopped; the partition's owner \
          has processed all records; or the group writes its output to a deleted or unavailable topic",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// How long a group may lag in a partition without committing a new offset before `consumer-progress` is violated.
 const MAX_STALL: Micros = Micros(30_000_000);

@@ -1,7 +1,7 @@
 //! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
 
 use super::stable_offset_arrives::last_stable;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::excuse::{is_blocked_transform, knows_nobody};
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          knows is down; its group has no coordinator; its application has stopped; or its application writes \
          its output to a deleted or unavailable topic, or waits for a transaction coordinator that cannot write",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let nodes = context.nodes;

@@ -3,7 +3,7 @@
 //! A new coordinator loads its partition of `__consumer_offsets` and responds from the loaded state. If it misses a
 //! commit that is in its log, the group loses that commit and processes the records again.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to an offset commit whose record or commit marker was lost from \
          __consumer_offsets",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::CoordinatorState;
 
 /// Checks that a new group coordinator has loaded every committed offset in its log. Does nothing unless this replica's
 /// broker has just become the coordinator.

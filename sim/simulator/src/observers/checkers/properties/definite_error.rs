@@ -12,7 +12,7 @@
 //! a workload generates have no specified value, so they are not checked. Neither are records that the application sent
 //! again.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::audit::Audit;
 use crate::observers::checkers::ledger::{Ledger, Outcome};
@@ -39,6 +39,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a record may become visible if the producer does not know the outcome of one of its produce \
          requests for that record",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The `send()` calls that failed with an error that guarantees that nothing was written. They are indexed by partition
 /// and by record value (`RecordName`).

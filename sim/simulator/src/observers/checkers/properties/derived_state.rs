@@ -4,7 +4,7 @@
 //! fault. This property compares all state at the end of the run, and samples it before then (`rebuilds.rs`). The
 //! comparisons are in the core's files `invariants.rs`.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::engine::disk::SimDisk;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::memory::quorum_seen::QuorumSeen;
@@ -27,6 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a replica on a damaged disk is not checked. Producer state is not checked once records have been \
          deleted or compacted, and a coordinator is not checked while it has uncommitted writes",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns the disk of a node.
 pub(crate) type Disks<'a> = &'a dyn Fn(NodeId) -> &'a SimDisk;

@@ -4,7 +4,7 @@
 //! not advance while the ISR is smaller than `min.insync.replicas`, and because a broker leaves the set when it
 //! registers after an unclean shutdown.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::{Change, may_be_unclean};
 use kafka::broker::replica::view::Role;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to data losses that the settings allow. A broker that has restarted is \
          not checked until it has registered, and a replica is not checked once a reassignment removes it",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub(in crate::observers::checkers) fn on_change(

@@ -7,7 +7,7 @@
 //! The checker uses what the controller knows when the partition state is written. It does not check whether a follower
 //! has restarted since its fetch. The broker epochs of KIP-903 are checked only in KRaft mode.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, StateChange};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-841",
     excused: "this property is not checked before Kafka 3.3, or while there is no controller",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_state(
     change: &StateChange,

@@ -2,7 +2,7 @@
 //!
 //! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog, Declared, Seen};
 use crate::observers::checkers::memory::history::History;
 use kafka::broker::replica::view::Role;
@@ -26,6 +26,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          leader election. The last stable offset may also decrease if the old leader has deleted the first \
          records of an open transaction and the new leader still has them",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns the highest high watermark that the partition has ever had. No end offset sent to a client may exceed it.
 fn committed_end(committed_log: &CommittedLog) -> Offset {

@@ -1,7 +1,7 @@
 //! `epoch-monotone`: leader epochs never decrease along a log, and the leader epoch cache has each epoch's start
 //! offset.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -25,6 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          an entry for a leader epoch in which no record was written. That epoch may start at the log end offset, or at the same \
          offset as the next epoch",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_change(
     change: &Change,

@@ -9,7 +9,7 @@
 //!
 //! The property is checked only for idempotent producers, unless a scenario explicitly enables it for all producers.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
@@ -29,6 +29,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a producer without idempotence may write a batch twice when it retries. Such a producer is \
          checked only if the scenario explicitly enables this property",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
 
 #[inline]
 pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {

@@ -9,7 +9,7 @@
 //! then compares the numbers of input and output records for that value.
 
 use super::whole_transaction::incomplete_internal_partition;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
@@ -34,6 +34,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          record may be missing if it was lost, deleted or compacted, if its partition has no leader, or if \
          the input record or its topic was deleted or compacted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The copies of one output record that a consume-transform-produce application has written. Records count as copies if
 /// they have the same topic and value.

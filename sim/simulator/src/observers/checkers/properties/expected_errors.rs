@@ -3,7 +3,7 @@
 //! No fault of a machine or of the network explains such an error. Unusual settings can, so the property is checked
 //! only on request.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Exchange, describe};
 use kafka::era::Release;
 use kafka::error::ErrorCode;
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the requests of operators are not checked. The upgrade of a classic group may fail during a rebalance",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 const UNEXPECTED: [ErrorCode; 12] = [
     ErrorCode::UNKNOWN_SERVER_ERROR,

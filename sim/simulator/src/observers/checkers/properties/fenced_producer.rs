@@ -4,7 +4,7 @@
 //! another producer returns. Every send of the first producer after that must fail. The coordinator aborts the
 //! transaction that contains its earlier sends.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to records that were sent before the other producer took over the \
          transactional.id",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
 
 #[inline]
 pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {

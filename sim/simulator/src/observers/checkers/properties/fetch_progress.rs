@@ -5,7 +5,7 @@
 //! progress. The checker detects this as repeated failed fetches of an offset that the leader has.
 
 use super::stable_offset_arrives::last_stable;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "this property does not apply to: a consumer that cannot reach the partition's leader; \
          partitions without a leader, or without anything to read",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The number of failed fetches of one offset after which a consumer counts as stuck. One or two can result from a
 /// killed broker or a broken connection.

@@ -1,6 +1,6 @@
 //! `group-converges`: a consumer group becomes stable once no member joins or leaves.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::excuse::is_blocked_transform;
 use crate::observers::checkers::memory::groups_seen::{GroupsSeen, current, led_offsets_partition};
 use crate::observers::checkers::memory::history::History;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          run; a group without a coordinator; a consume-transform-produce application whose output topic is \
          deleted or unavailable",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// How long a consumer group must have gone without a rebalance at the end of the run to count as stable.
 const MIN_STABLE_TIME: Micros = Micros(15_000_000);

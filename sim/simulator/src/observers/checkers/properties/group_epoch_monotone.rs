@@ -1,6 +1,6 @@
 //! `group-epoch-monotone`: the three epochs of a consumer group are in order, and none that is committed falls.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::group::consumer::ConsumerGroup;
 
@@ -17,6 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "epochs may fall when a static member leaves or is replaced, when the group was empty or classic, \
          and after __consumer_offsets has lost committed records",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns how the epochs of a group are out of order.
 pub(in crate::observers::checkers) fn out_of_order(group: &ConsumerGroup) -> Option<String> {

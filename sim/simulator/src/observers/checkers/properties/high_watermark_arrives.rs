@@ -3,7 +3,7 @@
 //! From Kafka 2.7 to 3.0, a leader did not advance its high watermark after its ISR shrank (KAFKA-13091). Producers
 //! then timed out on records that every remaining ISR member had.
 
-use super::{Context, PropertyInfo, PropertyKind, min_isr_high_watermark};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind, min_isr_high_watermark};
 use crate::observers::checkers::excuse::is_below_minimum;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::history::History;
@@ -25,6 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "in Kafka 3.7 and later, the property is not checked for partitions whose ISR is smaller than \
          min.insync.replicas",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The time allowed for followers to learn the high watermark. A follower learns it from its next fetch response, which
 /// the leader sends after at most `replica.fetch.wait.max.ms`.

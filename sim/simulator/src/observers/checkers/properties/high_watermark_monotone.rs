@@ -4,7 +4,7 @@
 //! fetch late. `leader-completeness` checks that the new leader still has the records, and `end-offset-monotone` checks
 //! what clients see.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::Role;
@@ -21,6 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "there are no exceptions: this property must always hold within one leader epoch",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {

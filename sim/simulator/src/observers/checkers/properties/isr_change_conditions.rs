@@ -1,7 +1,7 @@
 //! `isr-change-conditions`: a KRaft controller accepts an ISR change only from the current leader, and only with
 //! eligible members.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::era::Release;
 use kafka::error::ErrorCode;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-497, KIP-841, KIP-903",
     excused: "the property is not checked with ZooKeeper",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_request(
     controller: &QuorumController,

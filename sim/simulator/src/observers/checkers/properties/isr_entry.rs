@@ -7,7 +7,7 @@
 //! The checker uses what the leader knew when it proposed the ISR change. The leader cannot know what the follower has
 //! lost since its last fetch.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::ReplicaView;
@@ -26,6 +26,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KAFKA-7128",
     excused: "the property does not apply to ISR members that the controller sets when it elects the leader",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub(in crate::observers::checkers) fn on_change(

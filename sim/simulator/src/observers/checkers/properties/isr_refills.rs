@@ -6,7 +6,7 @@
 //! - KAFKA-10706, in Kafka 2.0.1 to 2.6.0.
 //! - KAFKA-12686, in Kafka 2.7 and 2.8.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::excuse::excuse;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::History;
@@ -25,6 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to partitions whose whole ISR is down or whose topic is being deleted, \
          or to replicas that a replication throttle is holding back",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {

@@ -9,7 +9,7 @@
 //! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
 //! leader whose clock was changed is not checked.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -30,6 +30,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked while another change of the ISR is pending, or for a leader whose \
          wall clock was changed",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The offset that a follower must reach in time to stay in the ISR. It is the log end offset that the leader had at
 /// the time `since`. If the follower takes too long to reach it, the leader must remove the follower from the ISR.

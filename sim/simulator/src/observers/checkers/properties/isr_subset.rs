@@ -11,7 +11,7 @@
 //! the ISR members from a replica assignment. Its write succeeds only if the partition state still has the version that
 //! came with that assignment. The unit tests therefore use hand-made partition states to test the checker.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, StateSeen};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
@@ -27,6 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply to replicas that a reassignment adds or removes",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks that the ISR of a new partition state has only assigned replicas and includes the leader. `added` lists the
 /// replicas that a reassignment is adding, including those of a reassignment that has since been cancelled.

@@ -1,6 +1,6 @@
 //! `leader-arrives`: once the cluster is stable, every partition has an elected leader that acts as leader.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::excuse::excuse;
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -17,6 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply to partitions whose whole ISR is down, or whose topic is being deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {

@@ -4,7 +4,7 @@
 //! not yet know of its successor may lack records that the successor committed. The checker removes each missing record
 //! from its own list of committed records, so that each loss is reported only once.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -21,6 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to data losses that the settings allow, such as an unclean leader \
          election",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks the current leader's log after the partition's state has changed. Returns the committed batches that the
 /// leader lacks.

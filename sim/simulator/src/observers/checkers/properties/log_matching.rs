@@ -1,6 +1,6 @@
 //! `log-matching`: any two replicas hold the same records at every offset below both their high watermarks.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, first_disagreement};
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -18,6 +18,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to replicas that have not rejoined the ISR after a data loss that \
          the settings allow (unclean leader election, power loss)",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Compares the replicas' logs again after the partition's leader or ISR changes.
 ///

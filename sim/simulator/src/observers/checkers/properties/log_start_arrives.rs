@@ -3,7 +3,7 @@
 //!
 //! A follower receives its leader's log start offset in every fetch response (KIP-107).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::excuse::excuse;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::history::History;
@@ -20,6 +20,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply to records that retention has deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {

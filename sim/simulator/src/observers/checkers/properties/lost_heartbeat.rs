@@ -2,7 +2,7 @@
 //!
 //! The lost response may have had a new epoch. So the coordinator also accepts the member's previous epoch.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::{current, offsets_partition};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          reported here. The property is not checked after __consumer_offsets has lost committed records or has \
          had an unclean leader election",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks why a member was last fenced, when its application learns that it has lost or got partitions.
 #[inline]

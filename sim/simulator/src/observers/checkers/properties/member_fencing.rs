@@ -1,6 +1,6 @@
 //! `member-fencing`: a group coordinator serves the current members of a group, and nobody else.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::era::Release;
 use kafka::error::ErrorCode;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a heartbeat may have the member's previous epoch. A commit may have an older epoch if the member has \
          owned its partitions since then (KIP-1251)",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The errors that tell a client that it is not a member, or that it has asked the wrong broker.
 const FENCING: Required = Required::NoneOf(&[

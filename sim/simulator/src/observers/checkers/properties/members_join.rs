@@ -2,7 +2,7 @@
 //!
 //! The other liveness properties of groups judge only members. They would not notice a coordinator that admits nobody.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::excuse::{can_write, is_blocked_transform, knows_nobody};
 use crate::observers::checkers::memory::groups_seen::{GroupsSeen, current, offsets_partition};
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          its application does not poll; another consumer has its group.instance.id; or its group has existed, and \
          Kafka ends the membership with GROUP_ID_NOT_FOUND because the group is now deleted, lost or classic",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(
     groups: &GroupsSeen,

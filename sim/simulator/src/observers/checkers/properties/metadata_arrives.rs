@@ -1,6 +1,6 @@
 //! `metadata-arrives`: once the cluster is stable, a controller is active and every broker has the committed metadata.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Status};
 use kafka::era::Release;
 use kafka::ids::{Offset, Topic};
@@ -21,6 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked in clusters with ZooKeeper, or when fewer than a majority of the \
          controllers are running",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The time allowed for a metadata change to reach the brokers. Until Kafka 4.0, a broker needs the next metadata
 /// record to learn that a change is committed. That record can arrive up to half a second later.

@@ -81,7 +81,7 @@ pub mod weak_isr;
 pub mod whole_transaction;
 pub(in crate::observers::checkers) mod writes_succeed;
 
-use super::{Context, PropertyIndex, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyIndex, PropertyInfo, PropertyKind};
 
 pub(crate) use exactly_once_append::has_size_and_time_of;
 pub(crate) use no_silent_gap::KEPT_POSITION;

@@ -1,6 +1,6 @@
 //! `needed-revocation`: a member of a consumer group never has to revoke a partition that stays in its target.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
 use kafka::era::Release;
 use kafka::group::consumer::{ConsumerGroup, MemberState};
@@ -17,6 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-848",
     excused: "a classic member with an eager assignor revokes all its partitions by itself",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns the partition that a member has been told to revoke between two states of a group, although it was in the
 /// member's target all the time, or that it has revoked and does not get back at once.

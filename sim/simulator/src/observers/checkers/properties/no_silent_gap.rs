@@ -21,7 +21,7 @@
 //! has removed. No gaps are reported for `read_committed` consumers, which skip aborted records on purpose. The
 //! `whole-transaction` property checks that no aborted record belongs to a committed transaction.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::facts::Handed;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::memory::cleanup::CleanupHistory;
@@ -56,6 +56,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          records that compaction has removed. It also does not apply to a record that reuses the offset and leader \
          epoch of a lost record. That can happen after at least min.insync.replicas machines lose power",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The read position of every consumer in every partition.
 #[derive(Clone, Default, Debug)]

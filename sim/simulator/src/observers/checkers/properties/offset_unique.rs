@@ -1,6 +1,6 @@
 //! `offset-unique`: every consumer that reads an offset receives the same record.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::ledger::Outcome;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Read, find};
 use crate::observers::checkers::memory::history::History;
@@ -21,6 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to: data losses that the settings allow, such as an unclean leader \
          election; records that an operator has deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 
 /// Checks that each offset holds only one record. Each polled or acknowledged record is compared with the records that
 /// were seen earlier at its offset.

@@ -8,7 +8,7 @@
 //! The checker attributes a write of the partition state to a controller if the write increases the leader epoch. When
 //! a partition leader writes its ISR, neither the leader epoch nor the controller epoch changes.
 
-use super::{Context, PropertyInfo, PropertyKind, own_orders};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind, own_orders};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, StateChange};
 use crate::observers::checkers::memory::history::History;
 use kafka::era::Release;
@@ -27,6 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KAFKA-6082",
     excused: "none",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_state(change: &StateChange, committed_log: &CommittedLog, context: &mut Context<'_>) {
     if !is_broken(change) {

@@ -4,7 +4,7 @@
 //! A process that joins with the instance id of another replaces it, and the older process is fenced. It is a violation
 //! if the newest process is fenced in favour of an earlier one.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
 use crate::observers::checkers::memory::groups_seen::{current, members};
 use crate::observers::checkers::memory::history::History;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to a consumer that has not yet learned that a newer process replaced it. \
          It is not checked after a data loss in __consumer_offsets that the settings allow",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub type Name = Arc<str>;
 

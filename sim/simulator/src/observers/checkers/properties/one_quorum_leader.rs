@@ -3,7 +3,7 @@
 //! A leader needs the votes of a majority. Each voter votes at most once in an epoch, and writes its vote to disk
 //! before it responds. A voter whose disk is wiped forgets its vote, and may vote again in the same epoch.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
@@ -21,6 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked in clusters with ZooKeeper, or when half or more of the \
          controllers have lost records from their disks",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(other) = other_leader(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };

@@ -1,6 +1,6 @@
 //! `operations-finish`: once the cluster is stable, everything that it has accepted is done.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::excuse::can_write;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
@@ -26,6 +26,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          down, a partition that cannot be written, or a replica that is throttled. A reassignment that reverses \
          an unfinished one need not finish",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let nodes = context.nodes;

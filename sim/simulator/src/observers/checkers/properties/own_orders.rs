@@ -4,7 +4,7 @@
 //! follow or delete replicas based on outdated state. Since 2.2 each request carries the broker epoch that it is meant
 //! for (KIP-380).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use kafka::broker::Broker;
 use kafka::broker::control::CarriedOut;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-380",
     excused: "none",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks that the controller request that a broker has just applied was not meant for an earlier incarnation of the
 /// broker.

@@ -5,7 +5,7 @@
 //! on every replica, and that the batch just before it is also the same. By induction, all earlier batches are then the
 //! same too.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Link, Log};
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to: records that were lost because at least min.insync.replicas \
          machines lost power; a replica that was deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {

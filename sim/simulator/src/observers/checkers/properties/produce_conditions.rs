@@ -1,6 +1,6 @@
 //! `produce-conditions`: a broker appends or deletes records only if it may, and refuses only for a reason that holds.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -29,6 +29,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98, KIP-107",
     excused: "a leader that has no state for a producer may accept any sequence number (KIP-360)",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 const SEQUENCE_ERRORS: Required = Required::NoneOf(&[
     ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,

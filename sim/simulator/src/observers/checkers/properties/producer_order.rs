@@ -3,7 +3,7 @@
 //! The checker uses the acknowledgements: of two acknowledged records, the one that was sent first must have the lower
 //! offset.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::ledger::Ledger;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::memory::history::History;
@@ -26,6 +26,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to a producer without idempotence that retries and has several \
          requests in flight (unless the scenario enables this property)",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
 
 pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &mut History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset: Some(offset), .. } = delivery else { return };

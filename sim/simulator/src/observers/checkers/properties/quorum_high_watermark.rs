@@ -3,7 +3,7 @@
 //! A new leader has no high watermark at first. Its first one is higher than that of every earlier leader, because a
 //! record of its own epoch is committed by then.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
@@ -20,6 +20,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked in clusters with ZooKeeper, or when half or more of the \
          controllers have lost records from their disks",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(now) = leading.high_watermark.filter(|now| *now < seen.high_watermark) else { return };

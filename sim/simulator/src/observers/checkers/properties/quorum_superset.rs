@@ -3,7 +3,7 @@
 //! This is the purpose of the maximal ISR of KIP-497. The leader waits for both its current ISR and its proposed ISR.
 //! Together they contain the controller's ISR, so every candidate for leader has every committed record.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::ReplicaView;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked before Kafka 2.7, where the leader writes the ISR to ZooKeeper \
          itself and waits for the write",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {

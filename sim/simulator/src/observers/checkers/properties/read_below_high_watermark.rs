@@ -1,6 +1,6 @@
 //! `read-below-high-watermark`: a consumer receives only records below the high watermark of the serving replica.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -17,6 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "none",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 
 #[inline]
 pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &History, context: &mut Context<'_>) {

@@ -1,6 +1,6 @@
 //! `read-conditions`: a broker serves a read only in the right role and leader epoch, and only within its log.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Exchange, Required, describe};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-320, KIP-392, KIP-595",
     excused: "a fetch outside the log may get a diverging epoch instead of an error",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// UNKNOWN_LEADER_EPOCH is not among these errors, because a leader also gives it to a follower that it does not know.
 const OUTSIDE_THE_LOG: Required =

@@ -8,7 +8,7 @@
 //! It is enough that the reason held at some time since the consumer last received records. A position that the
 //! application set is not checked until the consumer has read from it.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::facts::Handed;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::history::{Change, History};
@@ -32,6 +32,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to: positions that the application has set; partitions with \
          deleted records; positions in a deleted topic",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The position of every consumer that has received records, by partition.
 #[derive(Clone, Default, Debug)]

@@ -8,7 +8,7 @@
 //!
 //! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to: a damaged disk; the uncommitted records of a follower whose log \
          directory has failed; records that were truncated or deleted on purpose",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Context<'_>) {

@@ -5,7 +5,7 @@
 //!
 //! Up to Kafka 0.11.0.0, retention can also delete records at or above the high watermark (KAFKA-5634).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use kafka::config::TopicConfig;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -25,6 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to records below the log start offset. The age of a record without \
          a timestamp is not checked",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The details of one deletion of a replica's oldest log segments by retention.
 pub struct Deletion<'a> {

@@ -1,7 +1,7 @@
 //! `sends-are-answered`: once the cluster is stable, every `send()` call has been acknowledged or has failed.
 
 use super::stable_offset_arrives::coordinators_can_write;
-use super::{Context, PropertyInfo, PropertyKind, writes_succeed};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind, writes_succeed};
 use crate::base::nodes::Status;
 use crate::observers::checkers::excuse::{is_below_minimum, knows_nobody};
 use crate::observers::checkers::ledger::Outcome;
@@ -29,6 +29,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          topic. (4) The call is transactional, and transactions are blocked: a transaction coordinator cannot write, a \
          partition has no leader, or an ISR is too small to accept transaction markers",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);

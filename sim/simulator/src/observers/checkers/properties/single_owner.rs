@@ -4,7 +4,7 @@
 //! that it was removed from its group or missed a generation. Such a consumer may still act as an owner, but its
 //! commits are rejected.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
 use crate::observers::checkers::memory::groups_seen::{current, members, offsets_partition};
 use crate::observers::checkers::memory::history::History;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to a consumer that was removed from the group or missed a rebalance, and \
          has not noticed that yet",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Checks that no other member owns any partition of a member that has just received its assignment.
 #[inline]

@@ -3,7 +3,7 @@
 //! A hanging transaction is one that no coordinator knows of, because one of its records arrived late or its marker was
 //! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::{Nodes, Status};
 use crate::observers::checkers::excuse::{can_write, is_below_minimum};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to: a transaction that a running application still has open; \
          clusters in which a transaction coordinator cannot write",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// Returns whether every partition of `__transaction_state` has a leader and a large enough ISR.
 pub(in crate::observers::checkers) fn coordinators_can_write(history: &History, nodes: &Nodes) -> bool {

@@ -3,7 +3,7 @@
 //! Every transaction below the last stable offset is complete. If that offset decreased, a `read_committed` consumer
 //! could have received records of an open transaction.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98",
     excused: "there are no exceptions: this property must always hold within one leader epoch",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The last stable offset (LSO) of each leader. A leader has an entry only while its LSO is below its high watermark.
 #[derive(Clone, Default, Debug)]

@@ -2,7 +2,7 @@
 //!
 //! A new owner of a partition that started at such an offset would process the transaction's input again.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::era::Release;
 use kafka::group::coordinator::GroupCoordinator;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-447",
     excused: "an offset that changes between the request and its response is not checked",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_request(
     groups: &GroupCoordinator,

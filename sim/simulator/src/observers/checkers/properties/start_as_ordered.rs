@@ -3,7 +3,7 @@
 //! A log start offset rises only through DeleteRecords, through retention, or when a follower adopts its leader's log
 //! start offset. A separate property, `retention-allows`, checks that retention was allowed to delete the records.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -22,6 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property is not checked after a broker has lost records, until that broker has caught up \
          again",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub fn on_change(

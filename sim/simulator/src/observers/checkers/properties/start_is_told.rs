@@ -5,7 +5,7 @@
 //! offset if its initial position equals the last end offset that it received.
 
 use super::end_offset_monotone::EndOffsetMonotone;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
@@ -24,6 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply to a topic that was deleted and created again",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 #[inline]
 pub fn on_delivery(

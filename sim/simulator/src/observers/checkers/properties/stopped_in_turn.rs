@@ -7,7 +7,7 @@
 //! When a replica is deleted, the checker finds the last epoch in which the replica was unassigned or being removed.
 //! The deletion is a violation if the replica's own leader epoch is newer.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId};
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-570",
     excused: "the property does not apply to a topic that is being deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// A replica that a stale StopReplica request has deleted. The broker should have rejected the request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

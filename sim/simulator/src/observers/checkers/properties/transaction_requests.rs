@@ -1,7 +1,7 @@
 //! `transaction-requests`: a transaction coordinator serves only the current producer of a transactional id, and never
 //! changes the outcome of a transaction.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::broker::Broker;
 use kafka::era::Release;
@@ -29,6 +29,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "EndTxn and InitProducerId requests are not checked while a producer id is being replaced, because \
          its epochs are exhausted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The errors that end a transaction or a producer.
 const FATAL: Required = Required::NoneOf(&[

@@ -7,7 +7,7 @@
 //! Up to Kafka 3.9, a broker can violate this property by restarting just as its session expires. The broker is
 //! registered again as fenced, but remains the leader in the metadata log (KAFKA-18106).
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::control_plane::ControlPlane;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::history::History;
@@ -28,6 +28,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KAFKA-18106",
     excused: "the property is not checked in clusters with ZooKeeper",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 /// The state of the check that no fenced broker is in an ISR. It remembers the fenced brokers that were in an ISR when
 /// the check last ran.

@@ -1,6 +1,6 @@
 //! `vote-conditions`: a voter of the metadata quorum grants a vote only as Raft allows.
 
-use super::{PropertyInfo, PropertyKind};
+use super::{PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Demand, Required};
 use kafka::era::Release;
 use kafka::messages::vote::VoteRequest;
@@ -20,6 +20,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595, KIP-996",
     excused: "a voter repeats a vote that it has granted before",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn on_request(
     raft: &RaftClient,

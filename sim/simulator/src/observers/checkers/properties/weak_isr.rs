@@ -1,7 +1,7 @@
 //! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every ISR member. The ISR
 //! in question is that broker's own view of the ISR.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{
     CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike,
 };
@@ -23,6 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply to data losses that the Kafka settings allow. An ISR member that \
          has lost records is not checked until it is in the ISR again and has every committed record",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {

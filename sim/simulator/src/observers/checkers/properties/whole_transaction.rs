@@ -10,7 +10,7 @@
 //! that partition. Offsets may be missing if their topic was deleted or `offsets.retention.minutes` has passed, because
 //! the group coordinator then removes them.
 
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::audit::{Audit, RecordFate};
 use crate::observers::checkers::consumed::Consumed;
 use crate::observers::checkers::memory::clocks::Clocks;
@@ -40,6 +40,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
          members also commit outside transactions; records and offsets of a deleted topic; expired offsets; \
          offsets after records of __consumer_offsets or __transaction_state were lost or deleted",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
 
 pub fn finish(
     audit: &Audit,

@@ -3,7 +3,7 @@
 //! `sends-are-answered` is satisfied by an error, so it would not notice a cluster that refuses every write.
 
 use super::stable_offset_arrives::coordinators_can_write;
-use super::{Context, PropertyInfo, PropertyKind};
+use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Status;
 use crate::observers::checkers::excuse::{can_write, knows_nobody};
 use crate::observers::checkers::ledger::{Outcome, Send};
@@ -27,6 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "the property does not apply without an active controller, to a partition or a coordinator that cannot \
          write, to a record that is too large, or to a producer that has stopped or whose known brokers are all down",
 };
+
+pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);

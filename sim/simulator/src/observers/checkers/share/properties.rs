@@ -1,6 +1,6 @@
 //! The properties of share groups.
 
-use crate::observers::checkers::{PropertyIndex, PropertyInfo, PropertyKind};
+use crate::observers::checkers::{PropertyClass, PropertyIndex, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
 pub(in crate::observers::checkers) mod share_single_holder {
@@ -18,6 +18,8 @@ pub(in crate::observers::checkers) mod share_single_holder {
         source: "KIP-932",
         excused: "none",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_delivery_count {
@@ -35,6 +37,8 @@ pub(in crate::observers::checkers) mod share_delivery_count {
         source: "KIP-932",
         excused: "deliveries that a former leader has not stored do not count",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_durable_acknowledgement {
@@ -52,6 +56,8 @@ pub(in crate::observers::checkers) mod share_durable_acknowledgement {
         source: "KIP-932",
         excused: "none",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_no_redelivery {
@@ -70,6 +76,8 @@ pub(in crate::observers::checkers) mod share_no_redelivery {
         excused: "an operator may reset the group. The property does not apply after __share_group_state has lost \
              committed records",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_start_offset {
@@ -88,6 +96,8 @@ pub(in crate::observers::checkers) mod share_start_offset {
         excused: "an operator may reset the group. The stored offset may fall after __share_group_state has lost \
              committed records",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_archive_cause {
@@ -105,6 +115,8 @@ pub(in crate::observers::checkers) mod share_archive_cause {
         source: "KIP-932",
         excused: "none",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_committed_read {
@@ -123,6 +135,8 @@ pub(in crate::observers::checkers) mod share_committed_read {
         source: "KIP-932",
         excused: "none",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_lock_limit {
@@ -140,6 +154,8 @@ pub(in crate::observers::checkers) mod share_lock_limit {
         source: "KIP-932",
         excused: "none",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_stored_state {
@@ -157,6 +173,8 @@ pub(in crate::observers::checkers) mod share_stored_state {
         source: "KIP-932",
         excused: "the property does not apply after __share_group_state has lost committed records",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_no_skip {
@@ -173,6 +191,8 @@ pub(in crate::observers::checkers) mod share_no_skip {
         source: "KIP-932",
         excused: "records may be deleted before the group reads them, and an operator may reset the group",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
 
 pub(in crate::observers::checkers) mod share_progress {
@@ -191,4 +211,6 @@ pub(in crate::observers::checkers) mod share_progress {
         excused: "the property does not apply to a partition without a leader, or while an application is still \
              processing records",
     };
+
+    pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
 }
