@@ -8,6 +8,7 @@
 //! build embeds them (`build.rs`).
 
 mod listing;
+pub mod search_words;
 
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};

@@ -7,15 +7,15 @@
 //! 4. A KIP or KAFKA number in the question must match exactly.
 
 use super::questions::Question;
-use super::search_words::{issue_numbers, words};
 use crate::scenarios::output::course::{FIRST, chapter_of, is_lesson, place};
 use kafka::collections::{Collect, SharedSort};
 use kafka::rules::original_name;
 use serde_json::{Value, json};
 use simulator::scenarios::builtin;
+use simulator::scenarios::builtin::search_words::{Index, add_to_index, issue_numbers, words};
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 /// How much a word counts in a story's name, title or further reading. In a common question, it counts 1.
 const TITLE: f64 = 0.75;
@@ -65,7 +65,10 @@ pub struct Story {
     pub lesson: String,
     /// The KIPs, issues and files that the scenario lists as further reading.
     pub read: Vec<String>,
-    words: BTreeMap<String, f64>,
+    /// The scenario's file.
+    text: &'static str,
+    /// Filled by the first question, so that a list of stories needs no index.
+    words: OnceLock<Index>,
 }
 
 impl Story {
@@ -95,43 +98,54 @@ impl Story {
         })
     }
 
-    fn of((name, text): (&'static str, &str)) -> Story {
-        let value: Value = serde_json::from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
-        let text = |key: &str| value[key].as_str().unwrap_or_default().to_owned();
+    fn of((name, text): (&'static str, &'static str)) -> Story {
+        let value = json_of(name, text);
+        let string = |key: &str| value[key].as_str().unwrap_or_default().to_owned();
         let read = value["read"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let mut story = Story {
+        Story {
             name,
-            title: text("title"),
-            lesson: text("lesson"),
+            title: string("title"),
+            lesson: string("lesson"),
             read: read.map(str::to_owned).collect(),
-            words: BTreeMap::new(),
-        };
-        let name_title_and_reading = [name, story.title.as_str(), story.read.join(" ").as_str()].join(" ");
-        story.index(&name_title_and_reading, TITLE);
-        story.index(&story.lesson.clone(), LESSON);
-        story.index_value("", &value);
-        story
-    }
-
-    fn index(&mut self, text: &str, worth: f64) {
-        for word in words(text) {
-            let known = self.words.entry(word).or_insert(worth);
-            *known = known.max(worth);
+            text,
+            words: OnceLock::new(),
         }
     }
 
-    /// Adds the contents of a JSON value to the search index of the built-in scenarios. The index gets all text, and
-    /// every setting with its value.
-    fn index_value(&mut self, key: &str, value: &Value) {
-        match value {
-            Value::Object(entries) => entries.iter().for_each(|(key, value)| self.index_value(key, value)),
-            Value::Array(all) => all.iter().for_each(|value| self.index_value(key, value)),
-            Value::String(text) if key == "ask" => self.index(text, ASKED),
-            Value::String(text) if text.contains(' ') => self.index(text, OTHER_TEXT),
-            value => {
-                let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-                self.index(&format!("{key}={value}"), SETTING);
+    fn words(&self) -> &Index {
+        self.words.get_or_init(|| {
+            let mut index = Index::new();
+            add_to_index(&mut index, &[self.name, &self.title, &self.read.join(" ")].join(" "), TITLE);
+            add_to_index(&mut index, &self.lesson, LESSON);
+            index_value(&mut index, "", &json_of(self.name, self.text));
+            index
+        })
+    }
+}
+
+fn json_of(name: &str, text: &str) -> Value {
+    // `parse` runs the optimized code of serde_json. `from_str` is generic, and would be compiled in this package.
+    text.parse().unwrap_or_else(|error| panic!("{name}: {error}"))
+}
+
+/// Adds the contents of a JSON value to the index of a story: all text, and every setting with its value.
+fn index_value(index: &mut Index, key: &str, value: &Value) {
+    match value {
+        Value::Object(entries) => {
+            for (key, value) in entries {
+                index_value(index, key, value);
             }
+        }
+        Value::Array(all) => {
+            for value in all {
+                index_value(index, key, value);
+            }
+        }
+        Value::String(text) if key == "ask" => add_to_index(index, text, ASKED),
+        Value::String(text) if text.contains(' ') => add_to_index(index, text, OTHER_TEXT),
+        value => {
+            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            add_to_index(index, &format!("{key}={value}"), SETTING);
         }
     }
 }
@@ -139,8 +153,8 @@ impl Story {
 /// Normalises an entry in a scenario's `read` key, which lists further reading.
 ///
 /// An entry can refer to a Kafka behaviour that differs between releases. The behaviour's alias or source file, such as
-/// `src/rules/truncation.rs`, is converted to the behaviour's name. Other entries, such as KIP numbers, are returned
-/// unchanged.
+/// `src/rules/replica/truncation.rs`, is converted to the behaviour's name. Other entries, such as KIP numbers, are
+/// returned unchanged.
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
     file.map_or(original_name(read).to_owned(), |path| {
@@ -188,7 +202,7 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
     let covered = |worth: &dyn Fn(&String) -> f64| {
         asked.iter().map(|(word, weight)| weight * worth(word)).sum::<f64>() / whole
     };
-    let in_story = |story: &Story, word: &String| story.words.get(word).copied().unwrap_or(0.0);
+    let in_story = |story: &Story, word: &String| story.words().get(word).copied().unwrap_or(0.0);
     let has_number = |has: &dyn Fn(&String) -> bool| numbers.is_empty() || numbers.iter().any(has);
     let mut found: Vec<(f64, Answer<'a>)> = Vec::new();
     for (known, own) in common.iter().filter(|(_, own)| has_number(&|number| own.contains(number))) {
@@ -206,7 +220,7 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
             found.push((fit * score * NEXT_STORY.powi(place), Answer::Story(story)));
         }
     }
-    for story in all.iter().filter(|story| has_number(&|number| story.words.contains_key(number))) {
+    for story in all.iter().filter(|story| has_number(&|number| story.words().contains_key(number))) {
         let share = if is_lesson(story.name) { 1.0 } else { NOT_A_LESSON };
         found.push((share * covered(&|word| in_story(story, word)), Answer::Story(story)));
     }
@@ -234,19 +248,19 @@ fn weighted_words(
 ) -> BTreeMap<String, f64> {
     let is_prominent = |worth: &f64| *worth > OTHER_TEXT;
     let count = |word: &str| {
-        let stories = all.iter().filter(|story| story.words.get(word).is_some_and(is_prominent));
+        let stories = all.iter().filter(|story| story.words().get(word).is_some_and(is_prominent));
         stories.count() + common.iter().filter(|(_, own)| own.contains(word)).count()
     };
     // Collected at the first unknown word, because most questions have none.
     let candidates = LazyCell::new(|| {
-        let prominent = all.iter().flat_map(|story| &story.words).filter(|(_, worth)| is_prominent(worth));
+        let prominent = all.iter().flat_map(|story| story.words()).filter(|(_, worth)| is_prominent(worth));
         let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
         known.map(String::as_str).collect_btree_set()
     });
     let correction = |word: &str| {
         if word.len() < SHORTEST_TYPO
             || count(word) > 0
-            || all.iter().any(|story| story.words.contains_key(word))
+            || all.iter().any(|story| story.words().contains_key(word))
         {
             return None;
         }

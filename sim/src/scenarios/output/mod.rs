@@ -13,7 +13,6 @@ mod questions;
 pub mod range;
 pub mod reference;
 pub mod report;
-mod search_words;
 mod setup;
 #[cfg(test)]
 mod summary_tests;

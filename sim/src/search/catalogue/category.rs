@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use simulator::scenarios::eras::{can_run, with_zookeeper};
 use simulator::search::explore::profile::Profile;
 use std::fmt;
+use std::sync::LazyLock;
 
 /// A category of bugs in the catalogue.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
@@ -114,8 +115,24 @@ impl BugCategory {
     /// Returns the rules of a Kafka release that matter for this category of bugs. Each is a name and a value, such as
     /// `("truncation", "to-epoch-end")`.
     pub(super) fn asked(self, release: Release) -> Vec<(&'static str, &'static str)> {
-        let rules = Rules::list().into_iter().zip(Rules::of(release).values());
-        rules.filter(|(rule, _)| self.separates_releases_by(rule)).map(|(_, value)| value).collect()
+        let values = Rules::of(release).values();
+        self.separating_rules().iter().map(|position| values[*position]).collect()
+    }
+
+    /// Returns the positions in [`Rules::list`] of the rules for which [`BugCategory::separates_releases_by`] holds.
+    fn separating_rules(self) -> &'static [usize] {
+        // The catalogue asks for each release of each bug, and the answer never changes.
+        static POSITIONS: LazyLock<Vec<Vec<usize>>> = LazyLock::new(|| {
+            let rules = Rules::list();
+            let positions = |category: BugCategory| {
+                (0..rules.len())
+                    .filter(|position| category.separates_releases_by(&rules[*position]))
+                    .collect()
+            };
+            BugCategory::ALL.map(positions).into()
+        });
+        let index = BugCategory::ALL.iter().position(|category| *category == self);
+        &POSITIONS[index.expect("`ALL` has every category")]
     }
 
     /// Groups consecutive Kafka releases that have no difference in behaviour that matters for this category of bugs.

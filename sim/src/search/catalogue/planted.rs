@@ -66,10 +66,13 @@ pub fn category_of(mutation: &str) -> BugCategory {
 }
 
 /// One trial, without and with a planted bug.
-pub(crate) struct PlantedTrial {
-    pub(crate) sound: Question,
-    pub(crate) mutated: Question,
-    pub(crate) seed: u64,
+pub struct PlantedTrial {
+    /// The search without the bug.
+    pub sound: Question,
+    /// The same search with the bug.
+    pub mutated: Question,
+    /// The seed of the trial in both.
+    pub seed: u64,
 }
 
 impl PlantedTrial {

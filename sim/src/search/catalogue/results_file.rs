@@ -6,7 +6,6 @@
 //! read, but are shown as outdated.
 
 use super::category::BugCategory;
-use super::work::BASES;
 use crate::search::explore::found::write_whole;
 use kafka::era::{RELEASES, Release};
 use serde::{Deserialize, Serialize};
@@ -371,6 +370,9 @@ fn lines<T: Serialize>(all: &[T], indent: usize) -> String {
     let all: Vec<String> = all.iter().map(|one| format!("{:indent$}{}", "", json(one))).collect();
     format!("[\n{}\n{:2$}]", all.join(",\n"), "", indent - 2)
 }
+
+/// The number of independent searches for each bug. Each search runs trials with its own range of seeds.
+pub const BASES: usize = 9;
 
 #[cfg(test)]
 mod tests {

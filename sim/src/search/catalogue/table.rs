@@ -4,8 +4,8 @@
 use super::category::BugCategory;
 use super::flaws::{FLAWS, Flaw};
 use super::planted::mutations;
-use super::results_file::{Found, ReleaseResults, ResultsFile};
-use super::work::{BASES, round};
+use super::results_file::{BASES, Found, ReleaseResults, ResultsFile};
+use super::work::round;
 use kafka::collections::SharedSort;
 use kafka::era::Release;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// How quickly the trials of one profile find a bug.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Search {
+pub struct TrialsToFind {
     /// The profile that was used to search for the bug. The value is an index into the list of profiles of the bug's
     /// category.
     pub profile: usize,
@@ -25,7 +25,7 @@ pub struct Search {
     pub micros: u64,
 }
 
-impl Search {
+impl TrialsToFind {
     /// Returns the median number of trials needed to find the bug. The median is taken over several independent
     /// searches, each with its own range of seeds.
     pub fn median(&self) -> Option<u64> {
@@ -49,15 +49,15 @@ impl Search {
 /// 2. The most searches that found the bug.
 /// 3. The fewest runs in the slowest search, and then in the fastest search.
 /// 4. The earliest position in the list of profiles.
-pub fn search(results: &ReleaseResults, found: &Found) -> Option<Search> {
+pub fn search(results: &ReleaseResults, found: &Found) -> Option<TrialsToFind> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
         trials.shared_sort_by_key(|first| first.unwrap_or(u64::MAX));
         let profiles = found.first.len() as u64;
         let own = results.trials / profiles + u64::from(results.trials % profiles > profile as u64);
-        Search { profile, trials, micros: results.micros[profile] / own.max(1) }
+        TrialsToFind { profile, trials, micros: results.micros[profile] / own.max(1) }
     };
-    let key = |search: &Search| {
+    let key = |search: &TrialsToFind| {
         let last = |first: Option<u64>| first.unwrap_or(u64::MAX);
         let missing = search.trials.iter().filter(|first| first.is_none()).count();
         (last(search.median()), missing, last(search.most()), last(search.trials[0]))
@@ -82,7 +82,7 @@ struct Row<'a> {
     without: Option<Release>,
     results: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
-    search: Option<Search>,
+    search: Option<TrialsToFind>,
     /// The control results, from the next tested Kafka release without the bug: the total number of trials, and the
     /// number of runs that failed without a known cause.
     quiet: Option<(u64, u64)>,
@@ -327,8 +327,8 @@ impl Museum<'_> {
                 "profile": row.search.as_ref().map(|search| row.flaw.category().fault_profiles()[search.profile].name()),
                 "properties": row.found.map(|found| &found.properties),
                 "trials": row.search.as_ref().map(|search| search.trials),
-                "median": row.search.as_ref().and_then(Search::median),
-                "most": row.search.as_ref().and_then(Search::most),
+                "median": row.search.as_ref().and_then(TrialsToFind::median),
+                "most": row.search.as_ref().and_then(TrialsToFind::most),
                 "micros_of_a_trial": row.search.as_ref().map(|search| search.micros),
                 "steps": row.found.and_then(|found| found.shrunk.as_ref()).map(|shrunk| shrunk.steps),
                 "steps_written": row.flaw.steps(),

@@ -12,7 +12,7 @@
 
 use super::category::BugCategory;
 use super::flaws::key_of;
-use super::results_file::{ReleaseResults, Unattributed};
+use super::results_file::{BASES, ReleaseResults, Unattributed};
 use crate::search::explore::line_reading::read;
 use kafka::era::{Era, Release};
 use simulator::search::causes::attribution::{Attribution, Explained};
@@ -20,8 +20,6 @@ use simulator::search::explore::extensions::Edition;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::{Outcome, Question};
 
-/// The number of independent searches for each bug. Each search runs trials with its own range of seeds.
-pub const BASES: usize = 9;
 /// The distance between the first seeds of two adjacent seed ranges. Each independent search for a bug runs trials with
 /// the seeds of one range.
 const APART: u64 = 1_000_000;

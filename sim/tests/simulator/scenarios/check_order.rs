@@ -1,9 +1,7 @@
 //! Tests of `simulator::scenarios::check::order`.
 
 use crate::files::parse;
-use kafka::collections::SharedSort;
 use serde_json::Value;
-use simulator::scenarios::check::order::{clients, steps, topics};
 use simulator::scenarios::file::Verdict;
 use simulator::scenarios::plan::plan;
 use simulator::scenarios::run::{first_era, run, seed_of};

@@ -1,11 +1,7 @@
 //! Tests of `simulator::scenarios::grammar::role`.
 
 use kafka::ids::TopicPartition;
-use schemars::JsonSchema;
-use serde::Serialize;
-use serde::de::{Deserialize, Error};
 use simulator::scenarios::grammar::role::Role;
-use simulator::scenarios::problem::near;
 
 #[test]
 fn roles_print_as_they_are_parsed() {

@@ -1,8 +1,6 @@
 //! Tests of `simulator::scenarios::grammar::words`.
 
 use kafka::time::Micros;
-use schemars::JsonSchema;
-use serde::de::{Deserialize, Error};
 use simulator::scenarios::grammar::words::{Jump, Span, Table};
 
 #[test]

@@ -17,6 +17,7 @@ mod run_exceptions;
 mod run_stepper;
 mod run_traffic;
 mod run_without_effect;
+mod search_words;
 mod syntax_numbers;
 mod syntax_problem;
 mod syntax_slips;

@@ -1,6 +1,5 @@
 //! Tests of `simulator::scenarios::run::compare`.
 
-use kafka::collections::SharedSort;
 use simulator::scenarios::file::{Batches, Verdict};
 use simulator::scenarios::run::compare::fits;
 

@@ -2,7 +2,6 @@
 
 use crate::files::parse;
 use simulator::scenarios::run::Budget;
-use simulator::scenarios::run::in_progress::Steps;
 use simulator::scenarios::run::stepper::Stepper;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;

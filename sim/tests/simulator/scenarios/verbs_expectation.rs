@@ -1,7 +1,6 @@
 //! Tests of `simulator::scenarios::verbs::expectation`.
 
 use simulator::scenarios::verbs::expectation::Expectation;
-use std::str::FromStr;
 
 #[test]
 fn an_expectation_is_written_as_it_is_read() {

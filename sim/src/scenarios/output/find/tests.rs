@@ -114,7 +114,7 @@ fn kip_and_issue_numbers_must_match_exactly() {
     for question in ["KIP-101", "kip 101"] {
         let found = find(&STORIES, question);
         assert!(!found.is_empty(), "{question}");
-        assert!(found.iter().all(|story| story.words.contains_key("kip-101")), "{question}");
+        assert!(found.iter().all(|story| story.words().contains_key("kip-101")), "{question}");
     }
 }
 

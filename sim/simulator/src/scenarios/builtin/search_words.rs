@@ -2,9 +2,11 @@
 //!
 //! Words are converted to lower case and stripped of their endings. Stop words are dropped, an abbreviation is
 //! spelled out, and a synonym is replaced by the word that the stories use.
+//!
+//! No trial needs this file. It is in the optimized package because each question indexes the text of all stories,
+//! which takes more than a second without optimization.
 
-use kafka::collections::Collect;
-use std::collections::{BTreeMap, BTreeSet};
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use std::sync::LazyLock;
 
 const STOP_WORDS: &str = "\
@@ -73,10 +75,21 @@ const ABBREVIATIONS: &[(&str, &str)] = &[
     ("configuration", "config conf cfg"),
 ];
 
+/// The words of one story, each with how much it counts for that story.
+pub type Index = SortedMap<String, f64>;
+
+/// Adds the words of a text to an index. A word that is already there keeps the higher worth.
+pub fn add_to_index(index: &mut Index, text: &str, worth: f64) {
+    for word in words(text) {
+        let known = index.entry(word).or_insert(worth);
+        *known = known.max(worth);
+    }
+}
+
 /// Splits a text into normalised words. A compound word, such as `min.insync.replicas` or `acks=1`, yields both the
 /// whole word and its parts. An error code and its exception are the same whole word.
-pub(super) fn words(text: &str) -> Vec<String> {
-    static IGNORED: LazyLock<BTreeSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_btree_set());
+pub fn words(text: &str) -> Vec<String> {
+    static IGNORED: LazyLock<SortedSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect_set());
     let says_something = |word: &str| {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
         !is_number && !IGNORED.contains(word)
@@ -119,11 +132,8 @@ fn abbreviation_in(word: &str) -> String {
 
 /// Returns the term that a word in lower case abbreviates. The word may be a plural, or have a value.
 fn spelled_out(word: &str) -> Option<&'static str> {
-    static TERMS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
-        ABBREVIATIONS
-            .iter()
-            .flat_map(|(term, all)| all.split(' ').map(|short| (short, *term)))
-            .collect_btree_map()
+    static TERMS: LazyLock<SortedMap<&str, &str>> = LazyLock::new(|| {
+        ABBREVIATIONS.iter().flat_map(|(term, all)| all.split(' ').map(|short| (short, *term))).collect_map()
     });
     let short = abbreviation_in(word);
     TERMS.get(short.as_str()).or_else(|| TERMS.get(short.strip_suffix('s')?)).copied()
@@ -145,8 +155,8 @@ fn snake_case(word: &str) -> String {
 
 /// Returns the root of a word, or of the usual word for it.
 fn usual(word: &str) -> String {
-    static USUAL_ROOTS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
-        let mut roots = BTreeMap::new();
+    static USUAL_ROOTS: LazyLock<SortedMap<String, String>> = LazyLock::new(|| {
+        let mut roots = SortedMap::new();
         for (usual, others) in SYNONYMS {
             for other in others.split(' ') {
                 roots.insert(root(other), root(usual));
@@ -171,7 +181,7 @@ fn root(word: &str) -> String {
 }
 
 /// Returns the KIP numbers and Kafka JIRA issue numbers in a question, as `kip-101` and `kafka-13141`.
-pub(super) fn issue_numbers(question: &str) -> Vec<String> {
+pub fn issue_numbers(question: &str) -> Vec<String> {
     let question = question.to_lowercase();
     let parts: Vec<&str> =
         question.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty()).collect();
@@ -186,37 +196,4 @@ pub(super) fn issue_numbers(question: &str) -> Vec<String> {
         }
     }
     numbers
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn endings_stop_words_and_synonyms_make_no_difference() {
-        assert_eq!(words("Why are my messages being lost?"), words("records lose"));
-        assert_eq!(words("processes"), words("process"));
-        assert_eq!(words("acks=1"), ["ack", "acks=1"]);
-        assert_eq!(words("committed, skipping"), words("commit skip"));
-        assert_eq!(words("NotEnoughReplicasException").last(), words("NOT_ENOUGH_REPLICAS").last());
-    }
-
-    #[test]
-    fn an_abbreviation_is_the_same_as_its_term() {
-        for (short, long) in [
-            ("HW truncation", "high watermark truncation"),
-            ("RF=2 min ISR", "replication factor min.insync.replicas"),
-            ("rf3, minISR=2", "replication factor min.insync.replicas"),
-            ("URPs", "under-replicated partitions"),
-            ("hanging txns", "hanging transaction"),
-        ] {
-            assert_eq!(words(short), words(long));
-        }
-        assert!(words("has his").iter().all(|word| word == "his"), "`has` is not the plural of `HA`");
-    }
-
-    #[test]
-    fn a_release_is_not_an_issue() {
-        assert_eq!(issue_numbers("KIP 101 or KAFKA-13141 in Kafka 4.1"), ["kip-101", "kafka-13141"]);
-    }
 }
