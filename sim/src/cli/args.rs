@@ -46,7 +46,8 @@ Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad 
 130 stopped by Ctrl-C before any failure."
 )]
 pub struct Arguments {
-    /// Log the simulator's internals to standard error: `debug`, `trial::kernel=trace`. For debugging Trial itself.
+    /// Log Trial's own work to standard error: `debug`, `trial::kernel=trace`, `trial::harness=debug`,
+    /// `trial::gateway=debug`. For debugging Trial itself.
     #[arg(long, global = true, value_name = "FILTER")]
     pub log: Option<String>,
     /// When to use colours.

@@ -1,4 +1,14 @@
 //! Prints the debug log of `--log`, with virtual times.
+//!
+//! | target              | level | what                                                                |
+//! |---------------------|-------|---------------------------------------------------------------------|
+//! | `trial::kernel`     | debug | every event: kind, node, number, cause                              |
+//! | `trial::kernel`     | trace | each input of a node, in full, in the node's span                   |
+//! | `trial::net`        | trace | every packet: sent, arrived, held, lost                             |
+//! | `trial::harness`    | debug | the phases of a run, its processes and faults, and what it awaits   |
+//! | `trial::gateway`    | debug | the connections of real programs, and the calls of the control API  |
+//! | `trial::gateway`    | trace | the size of each request and response, but not its content          |
+//! | `trial::supervisor` | debug | each system call that the supervisor answers                        |
 
 use kafka::time::Time;
 use simulator::base::tracing_log;

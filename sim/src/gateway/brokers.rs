@@ -8,6 +8,7 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
+use tracing::{debug, trace};
 
 /// The most open connections to all brokers together. Like Kafka beyond `max.connections.per.ip`, the gateway closes a
 /// further one at once.
@@ -95,6 +96,7 @@ impl Brokers {
             self.end_input(id, host.now());
         }
         if let Err(refusal) = outcome {
+            debug!(connection = %id, ?refusal, "the bytes of a client are refused");
             self.close(id, host);
             messages.push_back(Message::Closed { connection: id, refusal: Some(refusal) });
         }
@@ -102,11 +104,13 @@ impl Brokers {
 
     pub fn end_input(&mut self, id: ConnectionId, now: Duration) {
         assert!(self.has(id), "the connection {id} is open");
+        debug!(connection = %id, "the client sends no more");
         self.half_closed.entry(id).or_insert(now + HALF_CLOSED_TIMEOUT);
     }
 
     pub fn respond(&mut self, id: ConnectionId, pieces: Vec<Bytes>, host: &mut dyn Host) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
+        trace!(connection = %id, bytes = pieces.iter().map(Bytes::len).sum::<usize>(), "a response is sent");
         self.large_bytes -= connection.large_bytes();
         host.send(id, connection.respond(pieces));
         self.large_bytes += connection.large_bytes();
@@ -171,11 +175,13 @@ impl Brokers {
             self.close(id, host);
         }
         assert_eq!(self.large_bytes, 0, "only connections hold frames");
+        assert!(self.half_closed.is_empty() && self.incomplete.is_empty(), "only connections have timeouts");
     }
 
     /// Forgets a connection, and sends its last bytes.
     fn end(&mut self, id: ConnectionId, host: &mut dyn Host) {
         let connection = self.connections.remove(&id).expect("the connection is open");
+        debug!(connection = %id, has_unanswered = connection.has_unanswered(), "a connection to a broker is closed");
         self.half_closed.remove(&id);
         self.incomplete.remove(&id);
         self.large_bytes -= connection.large_bytes();
@@ -201,6 +207,7 @@ fn read(
     while (takes_all || takes_frames(id, connection, host))
         && let Some(frame) = connection.take_frame()?
     {
+        trace!(connection = %id, bytes = frame.len(), "a request has arrived");
         messages.push_back(Message::Frame { connection: id, frame });
     }
     Ok(())

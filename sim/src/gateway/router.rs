@@ -14,6 +14,7 @@ use simulator::scenarios::problem::Problem;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
+use tracing::debug;
 
 /// How often the gateway looks for connections whose client is too slow.
 const TIMEOUT_INTERVAL: Duration = Duration::from_millis(500);
@@ -148,6 +149,7 @@ impl<'a> Gateway<'a> {
 
     /// Sets whether a broker's ports accept connections.
     pub fn set_accepting(&mut self, broker: BrokerId, accepts: bool) {
+        debug!(%broker, accepts, "the ports of a broker change");
         self.ports.set_accepting(broker, accepts, self.host);
     }
 
@@ -183,12 +185,17 @@ impl<'a> Gateway<'a> {
         };
         // The host may have accepted the connection just before the broker went down.
         if !self.ports.accepts(broker) {
+            debug!(%connection, %broker, "a connection is refused, because its broker is down");
             return self.host.close(connection);
         }
         let date = Date::from_millis(self.host.date());
         match self.brokers.open(connection, self.security.listener(broker), date) {
-            Ok(()) => self.messages.push_back(Message::Opened { connection, broker, address, process }),
+            Ok(()) => {
+                debug!(%connection, %broker, broker_address = %address, "a client has connected to a broker");
+                self.messages.push_back(Message::Opened { connection, broker, address, process });
+            }
             Err(refusal) => {
+                debug!(%connection, %broker, ?refusal, "a connection is refused");
                 self.host.close(connection);
                 self.messages.push_back(Message::Closed { connection, refusal: Some(refusal) });
             }

@@ -13,12 +13,13 @@ use crate::host::{Clock, Host, VirtualTime, supervised};
 use simulator::scenarios::problem::Problem;
 use std::fs::File;
 use std::sync::Arc;
+use tracing::debug_span;
 
 /// The size in bytes at which the recording of a run stops.
 const LARGEST_SESSION: u64 = 1 << 30;
 
 /// A run that has ended by itself.
-pub(crate) struct Run {
+pub(crate) struct FinishedRun {
     pub history: RunHistory,
     /// Has the files to which the history refers: the session, and the whole output of the instances.
     pub program: Program,
@@ -70,7 +71,7 @@ pub(crate) fn prepare(plan: &TestPlan, is_cancelled: &dyn Fn() -> bool) -> Resul
         Scope::Once,
         Control::until(is_cancelled),
     )?;
-    let is_done = |run: &Run| {
+    let is_done = |run: &FinishedRun| {
         run.history.clusters[0].service.as_ref().is_some_and(|it| it.ending == Some(Ending::Done))
     };
     let template =
@@ -91,7 +92,7 @@ pub(crate) fn run(
     groundwork: &Groundwork,
     calls: Calls,
     control: Control<'_>,
-) -> Result<Option<Run>, Problem> {
+) -> Result<Option<FinishedRun>, Problem> {
     let mut run = run_scope(plan, schedule, seed, groundwork, calls, Scope::Whole, control)?;
     if let Some(run) = &mut run {
         run.program.remove_data();
@@ -107,7 +108,13 @@ fn run_scope(
     calls: Calls,
     scope: Scope,
     control: Control<'_>,
-) -> Result<Option<Run>, Problem> {
+) -> Result<Option<FinishedRun>, Problem> {
+    // Seeds run in parallel, so each line of the log names its own.
+    let span = match scope {
+        Scope::Whole => debug_span!("run", seed),
+        Scope::Once => debug_span!("once"),
+    };
+    let _entered = span.enter();
     let setup = schedule.setup(plan, seed)?;
     let ready = setup.validate()?;
     let program = Program::new(&plan.system, groundwork.template.as_ref(), seed, Output::Captured)?;
@@ -144,7 +151,7 @@ fn run_scope(
     program.hide_passwords(&plan.security.users)?;
     let history =
         RunHistory { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };
-    Ok(Some(Run { history, program }))
+    Ok(Some(FinishedRun { history, program }))
 }
 
 fn start_host<'a>(

@@ -4,12 +4,6 @@
 //! Enable the log with `trial --log FILTER`, or with `RUST_LOG` in tests. Logging does not affect a story, its property
 //! checks or its hash. When logging is off, each event costs only one read of a static variable, and nothing is
 //! formatted.
-//!
-//! | target          | level | what                                              |
-//! |-----------------|-------|---------------------------------------------------|
-//! | `trial::kernel` | debug | every event: kind, node, number, cause            |
-//! | `trial::kernel` | trace | each input of a node, in full, in the node's span |
-//! | `trial::net`    | trace | every packet: sent, arrived, held, lost           |
 
 use super::nodes::ProcessInput;
 use kafka::time::Time;

@@ -10,6 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::oneshot;
+use tracing::debug;
 
 /// The largest body of a request, in bytes.
 const LARGEST_BODY: usize = 1 << 20;
@@ -67,6 +68,8 @@ impl Api {
                 ));
             }
         };
+        // The path is that of a route here. A body may have secrets, so it is not logged.
+        debug!(%method, path = head.uri.path(), "a call of the control API");
         let (caller, answer) = oneshot::channel();
         self.calls.borrow_mut().push((call, caller));
         let ended = |_| {

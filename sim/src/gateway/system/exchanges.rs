@@ -3,8 +3,8 @@
 use crate::host::{ConnectionId, ProcessId};
 use simulator::base::markers::{LENGTHS, markers_in};
 use simulator::base::part_name::PartName;
+use simulator::base::programs::system::Direction;
 use simulator::observers::trace::layout::abbreviated;
-use simulator::simulation::system::Direction;
 
 /// The most ids that are reported for one piece of bytes. A service that keeps reading a whole table would otherwise
 /// fill the recording.

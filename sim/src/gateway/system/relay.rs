@@ -7,10 +7,11 @@ use crate::gateway::http::HttpConnection;
 use crate::host::{ConnectionId, Host, ProcessId};
 use bytes::Bytes;
 use simulator::base::part_name::PartName;
-use simulator::simulation::system::{Direction, ExchangeFault};
+use simulator::base::programs::system::{Direction, ExchangeFault};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::rc::Rc;
+use tracing::debug;
 
 const UNAVAILABLE: &[u8] =
     b"HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
@@ -98,7 +99,8 @@ impl Relay {
         (server, callee): (ConnectionId, ProcessId),
         host: &mut dyn Host,
     ) {
-        self.callers.insert(server, id);
+        let earlier = self.callers.insert(server, id);
+        assert!(earlier.is_none(), "the connection {server} to a server has one caller");
         self.open(id, port, Some(caller), Upstream::Program(server, callee), host);
     }
 
@@ -119,7 +121,9 @@ impl Relay {
             is_held: false,
             is_half_closed: false,
         };
-        self.links.insert(id, link);
+        debug!(connection = %id, server = %self.ports[&port].name, "a caller has connected to a server");
+        let earlier = self.links.insert(id, link);
+        assert!(earlier.is_none(), "the connection {id} has one link");
         // The host may have accepted the connection just before the outage began.
         if self.ports[&port].is_refusing {
             self.close(id, host);
@@ -153,6 +157,9 @@ impl Relay {
         // An outage may have closed the connection meanwhile.
         let Some(link) = self.links.get_mut(&id) else { return };
         assert!(link.is_held, "only bytes that wait get a decision");
+        if let Some(fault) = fault {
+            debug!(connection = %id, "a caller sends a request, {fault}");
+        }
         match fault {
             Some(ExchangeFault::Delay(..)) => return,
             Some(ExchangeFault::Lose(_)) => return self.close(id, host),
@@ -175,6 +182,7 @@ impl Relay {
         let (number, port) =
             self.ports.iter_mut().find(|(_, port)| port.name == server).expect("the server has a port");
         let number = *number;
+        debug!(%server, is_refusing, "the port of a server changes");
         port.is_refusing = is_refusing;
         match port.served {
             Some(_) => host.set_accepting(port.address, !is_refusing),
@@ -250,13 +258,15 @@ impl Relay {
     fn close_upstream(&mut self, id: ConnectionId, host: &mut dyn Host) {
         let link = self.links.get_mut(&id).expect("the link is open");
         if let Upstream::Program(server, _) = std::mem::replace(&mut link.upstream, Upstream::None) {
-            self.callers.remove(&server);
+            let caller = self.callers.remove(&server);
+            assert_eq!(caller, Some(id), "the connection {server} to a server belongs to its link");
             host.close_when_sent(server);
         }
     }
 
     fn close(&mut self, id: ConnectionId, host: &mut dyn Host) {
         self.close_upstream(id, host);
+        debug!(connection = %id, "a connection to a server is closed");
         self.links.remove(&id);
         host.close_when_sent(id);
     }

@@ -6,8 +6,8 @@ use crate::harness::cluster::{Activity, Cluster};
 use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
+use simulator::base::programs::client_timeouts::DEFAULT_SESSION;
 use simulator::scenarios::verbs::expectation::Guarantee;
-use simulator::simulation::client_timeouts::DEFAULT_SESSION;
 
 /// How long the output must be unchanged before a service that has finished its input counts as done.
 const SETTLE: Micros = Micros(3_000_000);

@@ -22,9 +22,11 @@ use crate::harness::plan::ServicePlan;
 use crate::harness::processes::Supervision;
 use crate::harness::system::{Probe, Status};
 use crate::host::Clock;
+use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::incident::What;
 use simulator::scenarios::step::Step;
-use simulator::simulation::incidents::What;
+use tracing::debug;
 
 /// How often the state of the run is examined.
 const INTERVAL: Micros = Micros(250_000);
@@ -41,6 +43,9 @@ const LAST_REQUEST: Micros = Micros(10_000_000);
 /// The exits of one instance after which a service that has never connected is given up.
 const EXITS_WITHOUT_CONNECTION: u32 = 3;
 
+/// How long a record waits before the debug log names it.
+const LOGGED_WAIT: Micros = Micros(2_000_000);
+
 pub(crate) struct Conductor {
     service: ServicePlan,
     clock: Clock,
@@ -52,6 +57,8 @@ pub(crate) struct Conductor {
     /// The last value of [`Activity::disturbed_messages`], and when it has changed.
     disturbed_messages: u64,
     disturbed_at: Option<Time>,
+    /// The record that the debug log has last named as awaited.
+    logged_wait: Option<(TopicPartition, Offset)>,
     storm: Storm,
     /// `None` if the feed must last for its whole time, or has been ended.
     suspicion: Option<Suspicion>,
@@ -92,9 +99,21 @@ enum Phase {
     CatchingUp(CatchUp),
 }
 
+impl Phase {
+    fn name(&self) -> &'static str {
+        match self {
+            Phase::Steps => "steps",
+            Phase::Faults { .. } => "faults",
+            Phase::Recovering(_) => "recovering",
+            Phase::CatchingUp(_) => "catching up",
+        }
+    }
+}
+
 impl Conductor {
     /// `may_end_early` says whether the feed may end as soon as the output suggests a failure.
     pub fn new(service: ServicePlan, clock: Clock, may_end_early: bool) -> Conductor {
+        debug!(phase = Phase::Steps.name(), "a phase begins");
         Conductor {
             suspicion: (may_end_early && Suspicion::applies_to(&service)).then(Suspicion::default),
             storm: Storm::default(),
@@ -106,6 +125,7 @@ impl Conductor {
             updated_at: Time::ZERO,
             disturbed_messages: 0,
             disturbed_at: None,
+            logged_wait: None,
             probing: Probing::default(),
             given_up: None,
         }
@@ -155,6 +175,7 @@ impl Conductor {
                 && now < *until
                 && self.suspicion.take_if(|suspicion| suspicion.inspect(cluster, *since)).is_some()
             {
+                debug!("the feed ends early, because the output suggests a failure");
                 *until = now;
                 return Some(Action::EndFeed);
             }
@@ -175,16 +196,30 @@ impl Conductor {
             Recovered::Never(warning) => Some(Action::Warn(warning)),
             Recovered::Yes => None,
         };
-        self.phase = Phase::CatchingUp(CatchUp::new(now));
+        self.enter(Phase::CatchingUp(CatchUp::new(now)));
         action
+    }
+
+    fn enter(&mut self, next: Phase) {
+        let is_in_order = matches!(
+            (&self.phase, &next),
+            (Phase::Steps, Phase::Faults { .. })
+                | (Phase::Faults { .. }, Phase::Recovering(_))
+                | (Phase::Recovering(_), Phase::CatchingUp(_))
+        );
+        assert!(is_in_order, "the phase `{}` cannot follow `{}`", next.name(), self.phase.name());
+        debug!(phase = next.name(), "a phase begins");
+        self.phase = next;
     }
 
     /// Returns the ending, or the round of commands that must precede it.
     fn end(&mut self, ending: Ending, activity: &Activity<'_>, now: Time) -> Action {
         let probe = activity.feed_ends.and_then(|_| self.probing.before(&ending, &self.service, now));
         let Some(probe) = probe else { return Action::End(ending) };
+        debug!(?ending, "the stores are read before the end");
         // The other endings are decided anew, because the stores may show progress.
         if matches!(ending, Ending::Stuck { .. } | Ending::KeptCrashing { .. }) {
+            assert!(self.given_up.is_none(), "a service is given up once");
             self.given_up = Some(ending);
         }
         Action::Probe(probe)
@@ -226,6 +261,11 @@ impl Conductor {
         }
         let longest = longest_stall(&self.service, &activity.timeouts, self.clock);
         let stall = self.backlog.longest_stall()?;
+        let awaited = Some((stall.partition, stall.offset));
+        if stall.waited >= LOGGED_WAIT && awaited != self.logged_wait {
+            debug!(partition = %stall.partition, offset = %stall.offset, "the run waits for the service to pass a record");
+            self.logged_wait = awaited;
+        }
         let stuck = |waited: Micros, storm| Ending::Stuck {
             partition: stall.partition.to_string(),
             offset: stall.offset.0,
@@ -267,7 +307,7 @@ impl Conductor {
                     return Some(Ending::Done);
                 }
                 let until = activity.feed_ends.map_or(Time::NEVER, |ends| ends - LAST_FAULT);
-                self.phase = Phase::Faults { since, until };
+                self.enter(Phase::Faults { since, until });
             }
             Phase::Faults { since, .. } => {
                 let mut ends = activity.feed_ends?.max(*since);
@@ -279,7 +319,7 @@ impl Conductor {
                 }
                 let faults_end = supervision.faults_end().max(activity.server_faults_end);
                 if now >= ends.max(faults_end) && !busy.with_fault && !busy.system.lacks_server {
-                    self.phase = Phase::Recovering(Recovery::new(Wait::Paced));
+                    self.enter(Phase::Recovering(Recovery::new(Wait::Paced)));
                 }
             }
             Phase::Recovering(_) => {}

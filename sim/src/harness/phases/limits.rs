@@ -4,9 +4,9 @@ use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
 use crate::host::{Clock, Host};
 use kafka::time::{Micros, Time};
-use simulator::simulation::client_timeouts::ClientTimeouts;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::{Exit, InstanceId};
+use simulator::base::programs::client_timeouts::ClientTimeouts;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::{Exit, InstanceId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The temporary directory in which the programs of one run keep their files, and the template from which it may begin.
 
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::instance::InstanceId;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -9,10 +9,11 @@ use crate::harness::plan::system::Script;
 use crate::host::{Container, Host, ProcessEvent, ProcessId, Signal};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
+use simulator::base::programs::instance::Exit;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::words::Span;
-use simulator::simulation::instances::Exit;
 use std::collections::{BTreeMap, BTreeSet};
+use tracing::debug;
 
 /// The containers of the servers, and of the other commands, begin here. Those of instances are below.
 const FIRST_OF_SERVERS: u32 = 10_000;
@@ -104,6 +105,7 @@ impl<'a> Jobs<'a> {
         let process = self
             .program
             .start(Launch { script, values, addresses: &addresses, container, log: &log }, gateway)?;
+        debug!("{} starts", log.owner);
         self.used_containers.insert(number);
         if let Role::Feed(feed) = role {
             self.feeds.insert(process, feed);

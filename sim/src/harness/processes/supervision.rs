@@ -7,8 +7,8 @@ use crate::harness::cluster::{Advanced, Decision, Input, Order, ServiceEvent, St
 use crate::harness::plan::ServicePlan;
 use crate::host::Signal;
 use kafka::time::{Micros, Time};
-use simulator::simulation::incidents::What;
-use simulator::simulation::instances::{Change, Exit, InstanceFault, InstanceId, RESTART_DELAY};
+use simulator::base::programs::incident::What;
+use simulator::base::programs::instance::{Change, Exit, InstanceFault, InstanceId, RESTART_DELAY};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.

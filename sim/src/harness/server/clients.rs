@@ -9,9 +9,10 @@ use kafka::ids::BrokerId;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::Timestamp;
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::instance::InstanceId;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use tracing::trace;
 
 /// The most reasons for closing a connection that are reported for one cluster.
 const MOST_WARNINGS: usize = 20;
@@ -38,11 +39,17 @@ impl<'a> Clients<'a> {
     }
 
     pub fn open(&mut self, id: ConnectionId, broker: BrokerId, instance: Option<InstanceId>) {
-        self.connections.insert(id, Connection { broker, instance, is_used: false, certified: None });
+        if let Some(instance) = instance {
+            trace!(connection = %id, "the connection belongs to {instance}");
+        }
+        let earlier =
+            self.connections.insert(id, Connection { broker, instance, is_used: false, certified: None });
+        assert!(earlier.is_none(), "the connection {id} is opened once");
     }
 
     pub fn on_certified(&mut self, id: ConnectionId, user: Arc<str>) {
         if let Some(connection) = self.connections.get_mut(&id) {
+            assert!(!connection.is_used, "a TLS handshake precedes the first frame");
             connection.certified = Some(user);
         }
     }

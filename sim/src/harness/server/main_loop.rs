@@ -27,12 +27,13 @@ use crate::harness::system::{Driver, Proceeded, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time, Timestamp};
+use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::words::Jump;
-use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use tracing::debug;
 
 /// The virtual time that a `skip` step runs before the server looks for calls of the control API and for signals.
 const SKIP_SLICE: Micros = Micros(10_000_000);
@@ -144,6 +145,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
 
     /// Runs the cluster to its end. Returns why it has ended, its random faults, and what those have covered.
     pub fn run(mut self) -> (End, Vec<Fault>, Coverage) {
+        debug!("a cluster has started, with its own clock");
         self.exchange();
         while self.end.is_none() {
             if self.cluster.now() < self.skips_to {
@@ -153,7 +155,10 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             }
             self.exchange();
         }
+        debug!("the cluster ends");
         self.settle();
+        assert!(self.inputs.is_empty(), "the cluster has received all inputs");
+        assert!(self.reporter.is_none(), "a report is answered within its turn");
         if !self.is_test() {
             self.shared.instances.kill_all(self.shared.gateway.host);
         }
@@ -297,7 +302,11 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             system: self.system.as_ref().map_or(Status::default(), Driver::status),
         };
         match conductor.next(self.cluster, &self.supervision, busy) {
-            Some(Action::Recover(steps)) => self.recovery_list = Some(self.post(Steps::Built(steps))),
+            Some(Action::Recover(steps)) => {
+                assert!(self.recovery_list.is_none(), "a recovery has one list of steps at a time");
+                assert!(self.fault_list.is_none(), "the last random fault ends before the recovery begins");
+                self.recovery_list = Some(self.post(Steps::Built(steps)));
+            }
             Some(Action::Warn(warning)) => self.warn(warning),
             Some(Action::Probe(probe)) => {
                 self.system.as_mut().expect("only a system has stores").probe(probe)
@@ -320,6 +329,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
         let Some(steps) = opportunity.and_then(|it| injector.next_episode(self.cluster, it, list)) else {
             return false;
         };
+        debug!(steps = ?Vec::from_iter(steps.iter().map(Step::verb)), list, "random faults begin");
         self.fault_list = Some(self.post(Steps::Built(steps)));
         true
     }
@@ -419,6 +429,9 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 for event in
                     self.shared.instances.on_event(process, event, self.cluster.now(), &self.shared.gateway)
                 {
+                    if let ServiceEvent::Exits { instance, exit } = &event {
+                        debug!("{instance} has exited with {exit}");
+                    }
                     let ends_test = self.is_test() && matches!(event, ServiceEvent::Exits { .. });
                     self.inputs.push_back(Input::Service(event));
                     if ends_test {
@@ -493,6 +506,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             Output::StepsDone { id, outcome } => self.on_list_done(id, outcome),
             Output::Order(instance, order) => self.on_order(instance, order),
             Output::System(order) => {
+                debug!(action = ?order, "a step acts on the system");
                 self.system.as_mut().expect("a step has checked the system").on_order(order)
             }
             Output::Decided { connection, fault } => {
@@ -515,6 +529,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     }
 
     fn on_order(&mut self, instance: InstanceId, order: Order) {
+        debug!(action = ?order, "the host acts on {instance}");
         // The addresses are printed before anything that an instance prints.
         self.announce();
         if order == Order::Start && self.end.is_some() {
@@ -533,6 +548,8 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     }
 
     fn on_list_done(&mut self, id: u64, outcome: Result<Vec<String>, ListError>) {
+        assert!(id <= self.last_list, "the list {id} was posted");
+        debug!(list = id, has_succeeded = outcome.is_ok(), "a list of steps has ended");
         let outcome = outcome.map_err(|error| match error {
             ListError::Invalid(problem) => (StatusCode::BAD_REQUEST, problem.to_string()),
             ListError::Failed(unmet) => (StatusCode::CONFLICT, unmet.to_string()),
@@ -556,6 +573,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     /// Queues a list of steps, and returns its id.
     fn post(&mut self, steps: Steps) -> u64 {
         self.last_list += 1;
+        debug!(list = self.last_list, "a list of steps is posted");
         self.inputs.push_back(Input::Steps { id: self.last_list, steps });
         self.last_list
     }
@@ -616,12 +634,20 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     }
 
     fn end_service(&mut self, ending: Ending) {
+        match &ending {
+            // The output of a command may have secrets, so it is not logged.
+            Ending::Broken(_) => {
+                debug!("the run of the service ends, because a command of its system has failed")
+            }
+            _ => debug!(?ending, "the run of the service ends"),
+        }
         self.inputs.push_back(Input::Service(ServiceEvent::Ends(ending)));
         self.stop(Stopped::Service);
     }
 
     fn stop(&mut self, stopped: Stopped) {
         assert!(self.end.is_none(), "no turn follows the end");
+        debug!(reason = ?stopped, "the server stops");
         self.end = Some(End::Stopped(stopped));
     }
 }

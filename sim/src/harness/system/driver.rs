@@ -16,11 +16,12 @@ use crate::harness::processes::{Instances, Jobs, Program};
 use crate::host::{Clock, ConnectionId, ProcessEvent, ProcessId};
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
+use simulator::base::programs::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
+use tracing::debug;
 
 /// How much of a system a run needs.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -281,6 +282,7 @@ impl Parts<'_> {
                 return Err(Halt::Ends(Ending::Done));
             }
             Start::Servers if self.servers.are_ready() => {
+                debug!("the servers are ready, and the set-up commands have ended");
                 turn.events.push(SystemEvent::Reached(Stage::Prepared));
                 let waiting = self
                     .system
@@ -300,6 +302,7 @@ impl Parts<'_> {
                 self.start = Start::Stores;
             }
             Start::Stores if !self.probes.is_busy() => {
+                debug!("each service that has a port or a `ready` command is ready");
                 turn.events.push(SystemEvent::Reached(Stage::Listening));
                 self.start = Start::Nothing;
                 return Ok(());

@@ -10,6 +10,7 @@ use kafka::time::Time;
 use simulator::base::part_name::PartName;
 use simulator::scenarios::words::Span;
 use std::time::Duration;
+use tracing::debug;
 
 /// The time that a server has to exit after SIGTERM.
 const GRACE: Duration = Duration::from_secs(10);
@@ -60,6 +61,7 @@ impl SystemServer<'_> {
                 return Err(turn.jobs.failure(job, &predicate, turn.gateway).into());
             }
             Progress::Ready => {
+                debug!("the server {} is ready", self.name);
                 if let State::Starting(job, _) =
                     std::mem::replace(&mut self.state, State::Down { until: turn.now })
                 {

@@ -75,6 +75,32 @@ fn a_pass_says_what_was_tried() {
 }
 
 #[test]
+fn the_log_shows_the_phases_and_the_connections_and_does_not_change_the_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = ["--for", "3s", "--seed", "0", "--format", "json"];
+    let silent = searched(folder.path(), "right", &options);
+    let filter = ["--log", "trial::harness=debug,trial::gateway=trace"];
+    let logged = searched(folder.path(), "right", &[&options[..], &filter].concat());
+    assert_eq!(json_lines(&logged)[0]["hash"], json_lines(&silent)[0]["hash"]);
+    assert!(!silent.output.contains("DEBUG"), "{}", silent.output);
+    let mut rest = logged.output.as_str();
+    for text in [
+        "run{seed=0}",
+        "a client has connected to a broker",
+        "a request has arrived",
+        "phase=\"faults\"",
+        "phase=\"recovering\"",
+        "phase=\"catching up\"",
+        "the cluster ends",
+    ] {
+        rest = rest
+            .split_once(text)
+            .unwrap_or_else(|| panic!("no `{text}` in this order:\n{}", logged.output))
+            .1;
+    }
+}
+
+#[test]
 fn a_failure_ends_its_feed_and_is_explained_by_its_shrunk_run() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
