@@ -33,7 +33,7 @@ mod formats;
 
 mod scenarios;
 
-pub mod search;
+mod search;
 
 mod analysis;
 
@@ -60,6 +60,17 @@ mod compat;
 
 #[cfg(not(target_family = "wasm"))]
 pub mod library;
+
+/// The working code that Trial's own integration tests call.
+///
+/// Internal: not covered by the compatibility promise.
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::scenarios::output::report::summary;
+    pub use crate::search::catalogue::planted::{Planted, PlantedTrial, found_by, mutations};
+    pub use crate::search::jobs::in_order;
+}
 
 pub use compat::*;
 /// The simulated Kafka: brokers, controllers and clients.

@@ -6,6 +6,7 @@
 // so the crate is empty then. Its tests are in `sim/tests/simulator/`.
 #![cfg(any(not(test), rust_analyzer))]
 #![allow(missing_docs, reason = "most public items are public only for the package `trial`")]
+#![allow(rustdoc::private_intra_doc_links, reason = "the comments are for readers of the source")]
 #![cfg_attr(
     not(feature = "cli"),
     allow(dead_code, reason = "some private items serve only the command line")

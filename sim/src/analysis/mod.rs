@@ -1,4 +1,14 @@
 //! What shows, compares or measures runs: one folder for each command.
+//!
+//! | folder | command |
+//! |---|---|
+//! | `view` | `trial view`, which writes the page of a run |
+//! | `playground` | the same page in a browser, which runs scenarios itself |
+//! | `follow` | `trial follow` |
+//! | `inspect` | `trial disk` |
+//! | `recording` | `trial compare`, which replays recordings of real Kafka |
+//! | `perf` | `trial perf` |
+//! | `upgrade` | the report on what changes between two releases |
 
 #[cfg(feature = "cli")]
 pub mod follow;

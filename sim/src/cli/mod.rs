@@ -7,9 +7,8 @@
 //! - 2: the input is invalid, or the output cannot be written.
 //! - 130: Ctrl-C stopped the command before any failure.
 //!
-//! All output goes through the module `out`, which uses colours only on a terminal and tolerates a closed pipe. The
-//! module `jobs` runs simulations on worker threads, each with its own simulated cluster. The simulation itself never
-//! uses real clocks or progress bars.
+//! All output goes through the module `out`, which uses colours only on a terminal and tolerates a closed pipe.
+//! This part only reads options and prints. The work of each command is in a lower part.
 
 mod args;
 mod compare;
@@ -29,7 +28,7 @@ mod interrupt;
 pub(crate) mod log;
 mod museum;
 mod name;
-pub mod new;
+mod new;
 mod one_run;
 mod options;
 mod out;
@@ -39,7 +38,7 @@ mod panics;
 mod perf;
 mod replay;
 mod replay_line;
-pub mod report;
+mod report;
 mod reproduce;
 mod run;
 mod security;

@@ -9,13 +9,14 @@ use crate::search::catalogue::category::BugCategory;
 use crate::search::catalogue::fingerprint::fingerprint;
 use crate::search::catalogue::flaws::{FLAWS, Flaw};
 use crate::search::catalogue::planted::{category_of, found_by, mutations};
-use crate::search::catalogue::results_file::{Catch, Mutation, ResultsFile, Shrunk};
+use crate::search::catalogue::results_file::{BASES, Catch, Mutation, ResultsFile, Shrunk};
 use crate::search::catalogue::table::Museum;
-use crate::search::catalogue::work::{BASES, Place, question, take, trial, try_again};
+use crate::search::catalogue::work::{Place, question, take, trial, try_again};
 use crate::search::explore::found::is_stream;
 use crate::search::jobs::{Jobs, Meter, in_parallel, timed};
 use crate::search::processors::Processors;
-use crate::search::shrink::{Order, shrink};
+use crate::search::shrink::order::Order;
+use crate::search::shrink::shrink;
 use clap::{Args, ValueEnum};
 use kafka::era::{Era, Release};
 use simulator::scenarios::file::executed_steps;
@@ -415,7 +416,7 @@ impl Session<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on = |progress: &crate::search::shrink::Progress| {
+            let mut go_on = |progress: &crate::search::shrink::order::Progress| {
                 meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
             };
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };

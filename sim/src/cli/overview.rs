@@ -28,6 +28,7 @@ fn with_typed_name(command: Command) -> Command {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::tasks::commands;
 
     #[test]
     fn every_command_belongs_to_one_task() {

@@ -13,7 +13,8 @@ use crate::harness::simulated::shrink::Part;
 use crate::search::explore::found::{is_stream, link_target, write_whole};
 use crate::search::jobs::{Meter, Watch};
 use crate::search::processors::Processors;
-use crate::search::shrink::{Order, shrink as search};
+use crate::search::shrink::order::Order;
+use crate::search::shrink::shrink as search;
 use clap::Args;
 use simulator::observers::trace::layout::{PAGE, counted, wrapped};
 use simulator::scenarios::problem::Problem;
@@ -87,7 +88,7 @@ pub fn shrink_case(
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
     let (mut is_announced, to) = (false, &*out);
-    let mut go_on = |progress: &crate::search::shrink::Progress| {
+    let mut go_on = |progress: &crate::search::shrink::order::Progress| {
         let stopped = stop.load(Ordering::Relaxed);
         if stopped && !std::mem::replace(&mut is_announced, true) {
             meter.suspend(|| to.error(STOPPED));

@@ -2,7 +2,8 @@
 //! working bench. A program may change its public fields, so each call passes them on first.
 
 use super::explanation::Tried;
-use crate::search::shrink::{Progress, bench};
+use crate::search::shrink::bench;
+use crate::search::shrink::order::Progress;
 use simulator::compat::case::Case;
 use simulator::compat::convert::{Convert, all_to_working};
 use simulator::compat::grammar::{Scenario, ValidScenario};

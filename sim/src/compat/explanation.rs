@@ -1,6 +1,7 @@
 //! The released types of `why` and `shrink` that hold a scenario or a step.
 
-use crate::search::shrink::{self, Progress, bench};
+use crate::search::shrink::order::Progress;
+use crate::search::shrink::{bench, order};
 use crate::search::why::chances::Chance;
 use crate::search::why::variations::Ruled;
 use crate::search::why::{analysis, variations};
@@ -24,7 +25,7 @@ mirror! {
     pub struct Tried = bench::Tried { realised: Scenario, verdict: Verdict }
 
     #[derive(Clone, Debug)]
-    pub struct Shrunk = shrink::Shrunk {
+    pub struct Shrunk = order::Shrunk {
         scenario: Scenario,
         case: Case,
         failure: Failure,
@@ -51,9 +52,9 @@ pub struct Order<'a> {
 }
 
 impl<'a> Order<'a> {
-    pub(super) fn into_working(self) -> shrink::Order<'a> {
+    pub(super) fn into_working(self) -> order::Order<'a> {
         let Order { case, failure, most_tries, go_on } = self;
-        shrink::Order { case: case.into_working(), failure, most_tries, go_on }
+        order::Order { case: case.into_working(), failure, most_tries, go_on }
     }
 }
 
@@ -93,8 +94,8 @@ impl<'a> Search<'a> {
         Search { base: base.to_working(), left, judge, budget }
     }
 
-    fn working(&self) -> search::Search<'_> {
-        search::Search::new(&self.base, self.left, self.judge, self.budget)
+    fn working(&self) -> search::CauseSearch<'_> {
+        search::CauseSearch::new(&self.base, self.left, self.judge, self.budget)
     }
 
     pub fn alike(&self) -> usize {

@@ -1,7 +1,7 @@
 //! The released modules of this library, which `lib.rs` exports (`docs/promises.md`).
 //!
-//! Each module lists its released items by name, so nothing is published by accident. Some are defined in the simulator's
-//! package, because they add methods to its types.
+//! Each module lists its released items by name, so nothing is published by accident. Some are defined in the
+//! simulator's package, because they add methods to its types.
 
 #![allow(deprecated, reason = "deprecated items are part of the released API")]
 #![allow(missing_docs, reason = "these modules are hidden, and the working code has the documentation")]

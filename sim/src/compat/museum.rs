@@ -40,7 +40,7 @@ pub mod planted {
 }
 
 pub mod table {
-    pub use crate::search::catalogue::table::{Museum, Search, search};
+    pub use crate::search::catalogue::table::{Museum, TrialsToFind as Search, search};
 }
 
 pub mod wing {
@@ -52,7 +52,8 @@ pub mod work {
     use crate::compat::explore::trial::{Outcome, Question};
     use crate::search::catalogue::work;
 
-    pub use crate::search::catalogue::work::{BASES, Place, round, try_again};
+    pub use crate::search::catalogue::results_file::BASES;
+    pub use crate::search::catalogue::work::{Place, round, try_again};
 
     pub fn question(release: Release, profile: Profile) -> Question {
         Question::from_working(work::question(release, profile.working()))

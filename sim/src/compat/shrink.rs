@@ -9,7 +9,7 @@ use simulator::search::causes::fixing_changes::Reason;
 
 pub use crate::compat::explanation::Order;
 pub use crate::compat::explanation::Shrunk;
-pub use crate::search::shrink::{FEW_SEEDS, Progress, SEEDS};
+pub use crate::search::shrink::order::{FEW_SEEDS, Progress, SEEDS};
 pub use simulator::search::causes::executor::{Alone, Executor, Executor as Crew};
 
 pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason, u64), Problem> {
@@ -114,14 +114,14 @@ pub mod reduce {
     use simulator::compat::grammar::Scenario;
     use simulator::search::causes::executor::Executor;
 
-    pub use crate::search::shrink::reduce::ROBUST;
+    pub use crate::search::shrink::bench::ROBUST;
 
     pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
         bench.change(|bench| working::all(bench));
     }
 
     pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
-        bench.change(|bench| working::failing(bench))
+        bench.change(|bench| crate::search::shrink::bench::failing(bench))
     }
 
     pub fn each<C: Executor>(
@@ -188,7 +188,7 @@ pub mod waits {
     use std::collections::BTreeSet;
 
     pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<String>) {
-        edit(plan, |plan| working::give_up_on(plan, &original.to_working(), unmet));
+        edit(plan, |plan| crate::search::shrink::bench::give_up_on(plan, &original.to_working(), unmet));
     }
 
     pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {

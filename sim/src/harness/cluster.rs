@@ -18,11 +18,11 @@ use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::base::nodes::Status;
 use simulator::base::part_name::PartName;
+use simulator::base::programs::client_timeouts::ClientTimeouts;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::{Change, Exit, InstanceId};
+use simulator::base::programs::system::{ExchangeFault, Stage, SystemOrder, Transfer};
 use simulator::scenarios::run::step_effects::StepPlace;
-use simulator::simulation::client_timeouts::ClientTimeouts;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::{Change, Exit, InstanceId};
-use simulator::simulation::system::{ExchangeFault, Stage, SystemOrder, Transfer};
 use std::sync::Arc;
 
 pub(crate) use simulator::scenarios::run::live::{ListError, Steps};

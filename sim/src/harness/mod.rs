@@ -3,7 +3,8 @@
 //! A [`run`] turns a [`plan`], a schedule of [`faults`] and a seed into a [`history`]. [`checks`] and [`explain`] read
 //! only that history, and [`search`] runs many seeds. [`serve`] has the one run of `trial serve`. The [`server`] has
 //! the loop of a run. It reaches the cluster through the trait in [`cluster`], which [`simulated`] implements. The
-//! parts of a [`system`] besides its services take their turns in that loop.
+//! parts of a [`system`] besides its services take their turns in that loop, `system_file` reads their file,
+//! `processes` starts and signals the instances, and `phases` decides when a run ends.
 //!
 //! [`confirm`] plays a scenario on real Kafka, for `trial confirm`.
 

@@ -3,7 +3,7 @@
 use super::incidents::StandardIncident;
 use super::input::{Input, ReportRequest};
 use super::remedies::Advice;
-use super::runs::{Row, Run, RunOptions, all_runs};
+use super::runs::{IncidentRun, Row, RunOptions, all_runs};
 use super::subject::Subject;
 use super::upgrade::Upgraded;
 use super::{overrides, remedies};
@@ -44,7 +44,7 @@ impl<'a> Findings<'a> {
     }
 
     /// Returns the command that replays one run of a form of the cluster.
-    pub fn replay_command(&self, subject: &Subject, run: &Run) -> String {
+    pub fn replay_command(&self, subject: &Subject, run: &IncidentRun) -> String {
         let request = self.request;
         let is_roll = run.incident == StandardIncident::RollingUpgrade;
         let is_upgraded = subject.era != self.subject.era;

@@ -2,7 +2,7 @@
 
 use super::findings::Findings;
 use super::markdown;
-use super::runs::{Row, Run};
+use super::runs::{IncidentRun, Row};
 use super::subject::Subject;
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::harmless;
@@ -13,7 +13,7 @@ pub const START: &str = r#"{"report":"#;
 
 pub fn text(findings: &Findings<'_>) -> String {
     let Findings { request, subject, advice, upgraded, .. } = findings;
-    let run = |subject: &Subject, run: &Run| {
+    let run = |subject: &Subject, run: &IncidentRun| {
         json!({
             "seed": run.seed,
             "aims": run.target.aims,

@@ -5,7 +5,7 @@ use super::conclusions::{self, MIGRATION, plain};
 use super::costs::{Latency, time};
 use super::findings::Findings;
 use super::incidents::StandardIncident;
-use super::runs::{Row, Run, all_runs, measured};
+use super::runs::{IncidentRun, Row, all_runs, measured};
 use super::subject::Subject;
 use super::upgrade::Upgraded;
 use crate::formats::tables::{markdown_code as code, markdown_text};
@@ -142,7 +142,7 @@ fn details(findings: &Findings<'_>) -> Vec<String> {
     parts
 }
 
-fn worst_runs(rows: &[Row]) -> impl Iterator<Item = &Run> {
+fn worst_runs(rows: &[Row]) -> impl Iterator<Item = &IncidentRun> {
     rows.iter().flat_map(|row| &row.runs).map(|runs| runs.most_harmful())
 }
 
@@ -172,7 +172,11 @@ pub(super) fn cluster(Findings { subject, .. }: &Findings<'_>) -> String {
     format!("{}: {size}{set}.", cluster_size::release(&subject.era, subject.uses_kraft()))
 }
 
-fn runs_table<'a>(findings: &Findings<'_>, subject: &Subject, runs: impl Iterator<Item = &'a Run>) -> String {
+fn runs_table<'a>(
+    findings: &Findings<'_>,
+    subject: &Subject,
+    runs: impl Iterator<Item = &'a IncidentRun>,
+) -> String {
     let head = [
         "incident",
         "aimed at",

@@ -1,7 +1,7 @@
 //! Finds the `--set` options that have no effect, by repeating runs without each of them.
 
 use super::aims::Roles;
-use super::runs::{Run, RunOptions};
+use super::runs::{IncidentRun, RunOptions};
 use super::subject::Subject;
 use simulator::scenarios::validate::ValidScenario;
 use std::cmp::Reverse;
@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 pub fn without_effect(
     file: &ValidScenario,
     subject: &Subject,
-    mut runs: Vec<&Run>,
+    mut runs: Vec<&IncidentRun>,
     plan: &RunOptions,
 ) -> Vec<String> {
     let Some(seed) = runs.first().map(|run| run.seed) else { return Vec::new() };
@@ -27,7 +27,7 @@ pub fn without_effect(
             without = without.upgraded(&subject.era).ok()?;
         }
         let (roles, mut is_same) = (Roles::of(&without, seed).ok()?, true);
-        let repeat = |run: &&Run| run.cost_for(&without, &roles).is_some_and(|cost| cost == run.cost);
+        let repeat = |run: &&IncidentRun| run.cost_for(&without, &roles).is_some_and(|cost| cost == run.cost);
         plan.each(&runs, &format!("without --set {name}"), repeat, |is_equal| {
             is_same &= is_equal;
             is_same

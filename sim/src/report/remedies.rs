@@ -6,7 +6,7 @@
 use super::aims::Roles;
 use super::costs::{Cost, Harm};
 use super::incidents::StandardIncident;
-use super::runs::{Row, Run, RunOptions, measured};
+use super::runs::{IncidentRun, Row, RunOptions, measured};
 use super::subject::Subject;
 use kafka::config::{ConfigKind, default_of, has_an_effect};
 use simulator::scenarios::given::{Given, belongs_to_somebody};
@@ -183,7 +183,7 @@ pub(super) fn is_better(after: Harm, before: Harm) -> bool {
 }
 
 pub(super) fn advice(subject: &Subject, rows: &[Row], plan: &RunOptions) -> Advice {
-    let mut worst: Vec<&Run> =
+    let mut worst: Vec<&IncidentRun> =
         rows.iter().flat_map(|row| &row.runs).map(|runs| runs.most_harmful()).collect();
     worst.sort_by_key(|run| Reverse(run.cost.harm()));
     worst.truncate(TRIED_ON);

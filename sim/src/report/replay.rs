@@ -2,7 +2,7 @@
 
 use super::aims::Roles;
 use super::incidents::StandardIncident;
-use super::runs::{Run, RunOptions, Runs};
+use super::runs::{IncidentRun, RunOptions, Runs};
 use super::subject::Subject;
 use simulator::scenarios::problem::Problem;
 
@@ -12,7 +12,7 @@ pub fn run_to_replay(
     aim: Option<&String>,
     subject: &Subject,
     plan: &RunOptions,
-) -> Result<Run, Problem> {
+) -> Result<IncidentRun, Problem> {
     let (name, seed) = (incident.name(), plan.seeds.start);
     let cannot_run = |why: String| Problem::new(format!("`{name}` cannot run: {why}"));
     let mut targets =
@@ -28,7 +28,8 @@ pub fn run_to_replay(
             });
         }
     }
-    let runs = plan.map(&targets, "each aim", |target| Run::of(incident, subject, target.clone(), seed));
-    let runs = runs.into_iter().collect::<Result<Vec<Run>, String>>().map_err(cannot_run)?;
+    let runs =
+        plan.map(&targets, "each aim", |target| IncidentRun::of(incident, subject, target.clone(), seed));
+    let runs = runs.into_iter().collect::<Result<Vec<IncidentRun>, String>>().map_err(cannot_run)?;
     Ok(Runs::of(runs).most_harmful().clone())
 }

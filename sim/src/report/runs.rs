@@ -11,23 +11,23 @@ use std::sync::atomic::AtomicBool;
 
 /// One run of an incident.
 #[derive(Clone, Debug)]
-pub struct Run {
+pub struct IncidentRun {
     pub incident: StandardIncident,
     pub seed: u64,
     pub target: Target,
     pub cost: Cost,
 }
 
-impl Run {
+impl IncidentRun {
     /// Runs an incident. Returns the reason if it does not apply to the cluster.
     pub fn of(
         incident: StandardIncident,
         subject: &Subject,
         target: Target,
         seed: u64,
-    ) -> Result<Run, String> {
+    ) -> Result<IncidentRun, String> {
         let cost = Cost::of_run(&incident.scenario(subject, &target)?, seed);
-        Ok(Run { incident, seed, target, cost })
+        Ok(IncidentRun { incident, seed, target, cost })
     }
 
     /// Returns what the same incident, seed and aim cost another cluster, or `None` if they do not apply to it. `roles`
@@ -35,7 +35,7 @@ impl Run {
     pub fn cost_for(&self, other: &Subject, roles: &Roles) -> Option<Cost> {
         let is_same = |target: &Target| self.target.aims.first().is_none_or(|aim| target.aims.contains(aim));
         let target = roles.targets(self.incident, other).into_iter().find(is_same)?;
-        Some(Run::of(self.incident, other, target, self.seed).ok()?.cost)
+        Some(IncidentRun::of(self.incident, other, target, self.seed).ok()?.cost)
     }
 }
 
@@ -44,11 +44,11 @@ impl Run {
 pub struct Runs {
     /// The worst of each figure over all runs.
     pub worst: Cost,
-    pub all: Vec<Run>,
+    pub all: Vec<IncidentRun>,
 }
 
 impl Runs {
-    pub fn of(all: Vec<Run>) -> Runs {
+    pub fn of(all: Vec<IncidentRun>) -> Runs {
         let mut runs = Runs { worst: Cost::default(), all };
         let mut worst = runs.most_harmful().cost.clone();
         runs.all.iter().for_each(|run| worst.add(&run.cost));
@@ -57,7 +57,7 @@ impl Runs {
     }
 
     /// Returns the first of the most harmful runs.
-    pub fn most_harmful(&self) -> &Run {
+    pub fn most_harmful(&self) -> &IncidentRun {
         self.all.iter().rev().max_by_key(|run| run.cost.harm()).expect("an incident has a run")
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn worst_of(rows: &[Row], incident: StandardIncident) -> Option<&Cost
 }
 
 /// Returns the runs of all incidents.
-pub fn all_runs(rows: &[Row]) -> impl DoubleEndedIterator<Item = &Run> {
+pub fn all_runs(rows: &[Row]) -> impl DoubleEndedIterator<Item = &IncidentRun> {
     rows.iter().flat_map(|row| &row.runs).flat_map(|runs| &runs.all)
 }
 
@@ -143,11 +143,11 @@ impl RunOptions {
             }
         }
         let runs = self.map(&planned, what, |(incident, seed, target)| {
-            Run::of(*incident, subject, target.clone()?, *seed)
+            IncidentRun::of(*incident, subject, target.clone()?, *seed)
         });
         let row = |incident: &StandardIncident| {
             let own = planned.iter().zip(&runs).filter(|((it, ..), _)| it == incident);
-            let all: Result<Vec<Run>, String> = own.map(|(_, run)| run.clone()).collect();
+            let all: Result<Vec<IncidentRun>, String> = own.map(|(_, run)| run.clone()).collect();
             Row { incident: *incident, runs: all.map(Runs::of) }
         };
         incidents.iter().map(row).collect()

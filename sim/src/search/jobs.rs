@@ -4,7 +4,7 @@
 //! Each job, such as a trial, is single-threaded and has its own simulated cluster, so jobs can run in
 //! parallel. Only this module and `processors.rs` start threads.
 
-use crate::search::shrink::Progress;
+use super::shrink::order::Progress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};

@@ -1,8 +1,8 @@
 //! What is done around the simulator's trials: running them in parallel, and reporting, explaining and shrinking their
 //! failures.
 //!
-//! [`why`] explains a failure, and [`shrink`] finds the smallest scenario that has it. [`explore`] has the input and the
-//! output of a search. [`catalogue`] lists Kafka's known bugs, and measures how soon trials find them.
+//! [`why`] explains a failure, and [`shrink`] finds the smallest scenario that has it. [`explore`] has the input and
+//! the output of a search. [`catalogue`] lists Kafka's known bugs, and measures how soon trials find them.
 
 pub mod catalogue;
 pub mod explore;

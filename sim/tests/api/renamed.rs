@@ -5,6 +5,7 @@
 const RENAMED: &[(&str, &str)] = &[
     ("BaseCluster", "Ground"),
     ("BugCategory", "Wing"),
+    ("ClusterPlan", "Plan"),
     ("CommittedLog", "Ghost"),
     ("ControlPlaneRequest", "Wish"),
     ("CustomAssignment", "Deals"),
@@ -20,10 +21,12 @@ const RENAMED: &[(&str, &str)] = &[
     ("ResultsFile", "Book"),
     ("SendResult", "Told"),
     ("SliceEvent", "Told"),
+    ("SplitSearch", "Search"),
     ("StoryInput", "Telling"),
     ("StoryLine", "Told"),
     ("Timeline", "Moments"),
     ("TimelineContext", "Scene"),
+    ("TrialsToFind", "Search"),
     ("ValidScenario", "Ready"),
     ("ViewModel", "Picture"),
 ];

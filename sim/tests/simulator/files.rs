@@ -1,4 +1,5 @@
-//! Reads and prints scenarios in the simulator's types. That code is private to `trial`, so this calls its released API.
+//! Reads and prints scenarios in the simulator's types. That code is private to `trial`, so this calls its released
+//! API.
 
 use kafka::era::Era;
 use simulator::compat::convert::Convert;

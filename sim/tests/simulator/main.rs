@@ -10,3 +10,6 @@ mod observers;
 mod scenarios;
 mod search;
 mod simulation;
+
+#[cfg(feature = "cli")]
+use allocator as _;

@@ -41,7 +41,7 @@ const CORE_LAYERS: &[&[&str]] = &[
     &["lib"],
 ];
 
-/// The architectural layers of `sim/simulator/src`, lowest first. A file may import from its own layer and from lower ones.
+/// The architectural layers of `sim/simulator/src`, lowest first.
 const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["base"],
     &["engine/disk"],
@@ -53,8 +53,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["observers"],
     &["simulation"],
     &["scenarios"],
-    &["search/why"],
-    &["search/shrink"],
+    &["search/causes"],
     &["search/explore"],
     &["search"],
     &["compat"],
@@ -63,7 +62,12 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
 
 /// The architectural layers of `sim/src`, lowest first.
 const COMMAND_LAYERS: &[&[&str]] = &[
-    &["tools"],
+    &["formats"],
+    &["scenarios"],
+    &["search"],
+    &["analysis"],
+    &["new"],
+    &["report"],
     &["host"],
     &["gateway"],
     &["harness/plan"],
@@ -83,6 +87,22 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["compat"],
     &["library"],
     &["lib", "main"],
+];
+
+/// The architectural layers of `sim/supervisor/src`, lowest first.
+const SUPERVISOR_LAYERS: &[&[&str]] = &[
+    &["linux"],
+    &["arch"],
+    &["launch"],
+    &["state"],
+    &["files"],
+    &["network"],
+    &["emulation"],
+    &["calls"],
+    &["trace"],
+    &["start"],
+    &["schedule"],
+    &["lib"],
 ];
 
 /// Returns the `crate::` paths that a file uses: `crate::a::{b, c::D}` gives `a/b` and `a/c/D`.
@@ -164,6 +184,7 @@ fn no_import_goes_to_a_higher_layer() {
     nothing(upward_imports("src", CORE_LAYERS), "upward imports, see CORE_LAYERS");
     nothing(upward_imports("sim/src", COMMAND_LAYERS), "upward imports, see COMMAND_LAYERS");
     nothing(upward_imports("sim/simulator/src", SIMULATOR_LAYERS), "upward imports, see SIMULATOR_LAYERS");
+    nothing(upward_imports("sim/supervisor/src", SUPERVISOR_LAYERS), "upward imports, see SUPERVISOR_LAYERS");
 }
 
 /// The parts that run real programs.
@@ -176,9 +197,10 @@ fn only_one_module_names_the_simulated_cluster_and_hosts_name_nothing_of_kafka()
         let all = FOR_PROGRAMS.into_iter().flat_map(|directory| files(directory, "rs"));
         all.filter(|(_, text)| pattern.is_match(text)).map(|(name, _)| name).collect()
     };
-    let (inside, outside): (Vec<_>, Vec<_>) = naming(r"World|ClusterView|RunResult|LiveRun|\.world")
-        .into_iter()
-        .partition(|name| name.starts_with("sim/src/harness/simulated/"));
+    let (inside, outside): (Vec<_>, Vec<_>) =
+        naming(r"World|ClusterView|RunResult|LiveRun|\.world|simulator::simulation")
+            .into_iter()
+            .partition(|name| name.starts_with("sim/src/harness/simulated/"));
     assert!(!inside.is_empty(), "the check finds the names");
     nothing(outside, "names the simulated cluster");
     let mut of_hosts = naming("(kafka|simulator)::");
@@ -212,14 +234,15 @@ fn in_circles(sources: &BTreeMap<String, String>) -> Vec<String> {
 }
 
 #[test]
-fn no_files_of_the_harness_import_each_other_in_a_circle() {
+fn no_files_of_the_command_import_each_other_in_a_circle() {
     let sample = [("a/b", "use super::c::C;"), ("a/c", "use crate::a::{b::B, d};"), ("a/d", "")];
     assert_eq!(in_circles(&sample.map(|(name, text)| (name.into(), text.into())).into()), ["a/b", "a/c"]);
     let mut sources = BTreeMap::new();
-    for (name, text) in
-        FOR_PROGRAMS.into_iter().chain(["sim/src/cli/test"]).flat_map(|directory| files(directory, "rs"))
-    {
-        if !name.contains("tests") {
+    for (name, text) in files("sim/src", "rs") {
+        // The released modules refer to each other as they were released.
+        let is_released = name.starts_with("sim/src/compat/") || name.starts_with("sim/src/library/");
+        let is_root = name == "sim/src/lib.rs" || name == "sim/src/main.rs";
+        if !name.contains("tests") && !is_released && !is_root {
             let module = name["sim/src/".len()..].trim_end_matches(".rs").trim_end_matches("/mod");
             sources.insert(module.to_owned(), text);
         }

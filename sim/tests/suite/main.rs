@@ -121,7 +121,9 @@ mod why_settings;
 mod why_stories;
 mod written;
 
-/// The allocator of the `trial` command, which is faster than the system's for a simulation.
+// The allocator of the `trial` command, which is faster than the system's for a simulation.
 #[cfg(feature = "cli")]
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use allocator as _;
+
+/// The command `trial`. The benchmarks share `serve/support.rs`, and give it their own build under this name.
+const TRIAL: &str = env!("CARGO_BIN_EXE_trial");

@@ -4,9 +4,9 @@
 //! `TRIAL_FULL=1`, all planted bugs are tried, and each with several failures.
 
 use crate::hints;
-use simulator::search::catalogue::planted::{Planted, PlantedTrial, found_by, mutations};
-use simulator::search::why::case::Case;
-use simulator::search::why::fixing_changes::Cause;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::fixing_changes::Cause;
+use trial::internal::{Planted, PlantedTrial, found_by, mutations};
 
 const TRIALS: u64 = 400;
 

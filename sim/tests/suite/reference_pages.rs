@@ -236,7 +236,7 @@ prints a flaw in a terminal. The claims have these limits:
 
 /// Returns the rows of the table about known flaws, each as a map from the name of a column to its cell.
 pub fn flaw_details() -> Vec<BTreeMap<&'static str, &'static str>> {
-    let mut lines = include_str!("../../simulator/src/search/why/known/details.tsv").lines();
+    let mut lines = include_str!("../../simulator/src/search/causes/known/details.tsv").lines();
     let header = lines.next().expect("the table has a header");
     let row = |line: &'static str| {
         assert!(line.split('\t').count() == header.split('\t').count() && !line.contains("\t\t"), "{line}");

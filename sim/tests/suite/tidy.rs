@@ -21,11 +21,18 @@ pub fn files(directory: &str, extension: &str) -> Vec<(String, String)> {
 }
 
 fn sources() -> Vec<(String, String)> {
-    let all: Vec<(String, String)> =
-        ["src", "sim/simulator/src", "sim/src", "sim/tests", "sim/benches", "supervisor"]
-            .into_iter()
-            .flat_map(|directory| files(directory, "rs"))
-            .collect();
+    let all: Vec<(String, String)> = [
+        "src",
+        "sim/allocator",
+        "sim/benches",
+        "sim/simulator/src",
+        "sim/src",
+        "sim/supervisor",
+        "sim/tests",
+    ]
+    .into_iter()
+    .flat_map(|directory| files(directory, "rs"))
+    .collect();
     assert!(all.len() > 50, "too few source files were found");
     all
 }
@@ -57,31 +64,50 @@ fn no_file_is_longer_than_700_lines() {
 }
 
 #[test]
-fn every_source_folder_is_listed_in_the_architecture() {
+fn every_part_is_listed_in_the_architecture() {
     let map = std::fs::read_to_string(root().join("ARCHITECTURE.md")).expect("ARCHITECTURE.md can be read");
-    let all = product_sources();
-    let folder =
-        |(name, _): (String, String)| name.rsplit_once('/').map(|(folder, _)| format!("`{folder}/`"));
-    let folders: std::collections::BTreeSet<String> = all.filter_map(folder).collect();
-    assert!(folders.len() > 20, "too few folders were found: {folders:?}");
-    // Outside the core, a subfolder is listed in the row of its part, relative to that part.
-    let is_in_its_row = |folder: &str| {
-        let Some((part, rest)) = folder.split_once("/src/").and_then(|(_, path)| path.split_once('/')) else {
-            return false;
-        };
-        let mut rows = map.lines().filter(|line| line.starts_with(&format!("| `{part}/` |")));
-        rows.any(|row| rest == "`" || row.contains(&format!("`{rest}")))
-    };
-    // Test folders need not be listed in `ARCHITECTURE.md`.
-    let is_missing = |folder: &String| {
-        !map.contains(folder.as_str()) && !is_in_its_row(folder) && !folder.ends_with("tests/`")
-    };
-    for package in ["`sim/simulator/src/", "`sim/src/"] {
-        let parts =
-            folders.iter().filter(|folder| folder.starts_with(package) && folder.matches('/').count() == 3);
-        assert!(parts.count() <= 12, "{package}` has too many top-level folders to show its parts");
+    let mut missing = Vec::new();
+    for package in ["src", "sim/src", "sim/simulator/src", "sim/supervisor/src"] {
+        let mut parts = std::collections::BTreeSet::new();
+        for (name, _) in files(package, "rs") {
+            if let Some((part, _)) = name[package.len() + 1..].split_once('/') {
+                parts.insert(part.to_owned());
+            }
+        }
+        assert!(parts.len() > 5, "too few parts of {package} were found: {parts:?}");
+        assert!(package == "src" || parts.len() <= 12, "{package} has too many folders to show its parts");
+        // The parts of a package are the rows of the table below the heading that names it.
+        let section =
+            map.split("\n## ").find(|it| it.lines().next().unwrap().contains(&format!("`{package}/`")));
+        let section = section.unwrap_or_else(|| panic!("no heading of ARCHITECTURE.md names {package}/"));
+        for part in parts {
+            if !part.ends_with("tests") && !section.contains(&format!("| `{part}/` |")) {
+                missing.push(format!("{package}/{part}/"));
+            }
+        }
     }
-    nothing(folders.into_iter().filter(is_missing).collect(), "not listed in ARCHITECTURE.md");
+    nothing(missing, "not listed in ARCHITECTURE.md");
+}
+
+/// An optimized package compiles each function that is neither generic nor `#[inline]`, even if nothing calls it.
+#[test]
+fn the_optimized_package_leaves_its_released_wrappers_to_their_callers() {
+    let mut found = Vec::new();
+    let mut functions = 0;
+    for (name, text) in files("sim/simulator/src/compat", "rs") {
+        let lines: Vec<&str> = without_tests(&text).lines().map(str::trim).collect();
+        for (number, line) in lines.iter().enumerate() {
+            if line.starts_with("pub fn ") {
+                functions += 1;
+                let mut attributes = lines[..number].iter().rev().take_while(|it| !matches!(**it, "" | "}"));
+                if !attributes.any(|line| *line == "#[inline]") {
+                    found.push(format!("{name}:{}", number + 1));
+                }
+            }
+        }
+    }
+    assert!(functions > 20, "too few functions were found");
+    nothing(found, "without `#[inline]`");
 }
 
 #[test]
@@ -371,7 +397,7 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
         );
     }
     // The tests of the codec decompress their frames through `std::io`.
-    for (name, text) in files("src", "rs").into_iter().filter(|(name, _)| name != "src/wire/codec_tests.rs") {
+    for (name, text) in files("src", "rs").into_iter().filter(|(name, _)| !name.ends_with("codec_tests.rs")) {
         let code = without_tests(&text);
         for word in ["std::fs", "std::net", "std::thread", "std::env", "println!", "std::io"] {
             // `compression.rs` is exempt from the ban on `std::io`. The compression crates need its traits even for

@@ -103,7 +103,9 @@ fn looked_at(world: &World) -> Value {
 /// Reconstructs the cluster state at event number `event` from a run's trace. The result is JSON that can be compared
 /// with the state that `looked_at` reads from the running simulation.
 fn as_told(trace: &Value, event: u64) -> Value {
-    let list = |value: &Value| value.as_array().expect("a list").clone();
+    fn list(value: &Value) -> &[Value] {
+        value.as_array().expect("a list")
+    }
     let lives: Vec<Value> = list(&trace["nodes"]).iter().map(|node| after(&node["life"], event)).collect();
     let (mut replicas, mut states) = (Vec::new(), Vec::new());
     for partition in list(&trace["partitions"]) {
@@ -119,7 +121,7 @@ fn as_told(trace: &Value, event: u64) -> Value {
             if !is_there {
                 continue;
             }
-            let mut log: Vec<Value> = list(&replica["log"]);
+            let mut log = Vec::from_iter(list(&replica["log"]));
             log.retain(|cell| {
                 cell[0].as_u64() <= Some(event) && cell[1].as_u64().is_none_or(|until| until > event)
             });

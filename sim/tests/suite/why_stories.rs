@@ -7,8 +7,8 @@ use crate::folder::Folder;
 use crate::{pages, size};
 use serde_json::Value;
 use simulator::scenarios::builtin;
-use simulator::search::jobs::in_order;
 use std::collections::BTreeMap;
+use trial::internal::in_order;
 
 const SNAPSHOT: &str = "sim/tests/snapshots/causes.txt";
 

@@ -1,7 +1,8 @@
 //! The lowest layer: the types that every other part of the simulator exchanges.
 //!
 //! [`spec`] describes a cluster before it starts, and [`nodes`] holds its processes while it runs. [`control_plane`]
-//! reads the committed metadata, and [`facts`] has what the event loop reports to its observers.
+//! reads the committed metadata, and [`facts`] has what the event loop reports to its observers. [`programs`] has
+//! what the harness and the cluster tell each other about real programs.
 
 pub mod control_plane;
 pub mod facts;
@@ -10,6 +11,7 @@ pub mod histogram;
 pub mod markers;
 pub mod nodes;
 pub mod part_name;
+pub mod programs;
 pub mod record_name;
 pub mod spec;
 pub mod tracing_log;

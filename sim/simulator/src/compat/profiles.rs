@@ -16,6 +16,8 @@ macro_rules! subset {
         pub enum $name { $($(#[$about])* $variant,)* }
 
         impl $name {
+            /// Internal: not covered by the compatibility promise.
+            #[doc(hidden)]
             #[inline]
             pub fn working(self) -> working::$name {
                 match self { $($name::$variant => working::$name::$variant,)* }

@@ -30,6 +30,8 @@ impl Shape {
         self.working().broker_names()
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn working(&self) -> settings::Shape {
         let Shape {
@@ -63,6 +65,8 @@ impl Shape {
         }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn of(working: settings::Shape) -> Shape {
         let settings::Shape {

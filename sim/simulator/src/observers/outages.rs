@@ -77,6 +77,8 @@ impl Outage {
 /// consumer group member that reads it.
 #[derive(Clone, Default, Debug)]
 pub struct Outages {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub partitions: Arc<PartitionMap<Partition>>,
     readers: Readers,
     /// Internal: not covered by the compatibility promise.
@@ -111,7 +113,7 @@ pub struct Partition {
 /// A stopwatch that measures how long a condition is true, such as a partition having no leader.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct Stopwatch {
-    since: Option<Time>,
+    pub since: Option<Time>,
     total: Micros,
     longest: Micros,
 }

@@ -56,6 +56,9 @@ impl World {
     }
 
     /// Returns the hardware limits of a node's machine, if the scenario has set any.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
         Some(self.kernel.machines[usize::from(node.0)].server.as_ref()?.spec())
     }

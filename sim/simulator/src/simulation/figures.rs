@@ -308,6 +308,9 @@ impl Figures {
     }
 
     /// Returns the line of [`Figures::in_words`] with other phrases for the failures.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn in_words_with(&self, failures: Vec<String>) -> String {
         let mut parts = Vec::new();
         if self.wanted() > 0 {

@@ -2,7 +2,6 @@
 
 mod accounts;
 pub mod application_log;
-pub mod client_timeouts;
 mod deploy;
 mod described;
 mod effects;
@@ -12,7 +11,7 @@ mod faults;
 pub mod figures;
 mod halts;
 mod in_flight;
-pub mod incidents;
+mod incidents;
 pub mod instances;
 pub mod log_changes;
 mod log_dirs;
@@ -28,6 +27,8 @@ mod to_files;
 
 use crate::base::facts::EventId;
 use crate::base::nodes::{NodeSlot, Nodes, Process, Status};
+use crate::base::programs::client_timeouts::ClientTimeouts;
+use crate::base::programs::incident::Incident;
 use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
 use crate::engine::kernel::changes::{Changes, LooksAt};
 use crate::engine::kernel::hash::RunningHash;
@@ -114,12 +115,12 @@ pub struct World {
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub incidents: Vec<incidents::Incident>,
+    pub incidents: Vec<Incident>,
     /// The timeouts that real clients have asked for.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub client_timeouts: client_timeouts::ClientTimeouts,
+    pub client_timeouts: ClientTimeouts,
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
     halts: SortedMap<NodeId, halts::Halt>,
@@ -202,7 +203,7 @@ impl World {
             request_faults: request_faults::RequestFaults::default(),
             instances: instances::Instances::default(),
             incidents: Vec::new(),
-            client_timeouts: client_timeouts::ClientTimeouts::default(),
+            client_timeouts: ClientTimeouts::default(),
             system: system::System::default(),
             log_changes: None,
             halts: SortedMap::new(),

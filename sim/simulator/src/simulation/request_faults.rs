@@ -7,11 +7,11 @@
 
 use super::World;
 use super::faults::Code;
-use super::incidents::What;
-use super::instances::{InstanceFault, InstanceId};
 use crate::base::facts::{EventId, MessageRuleId, Side};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
+use crate::base::programs::incident::{Moment, What};
+use crate::base::programs::instance::{InstanceFault, InstanceId};
 use crate::engine::net::rules::{Effects, Verdict};
 use kafka::collections::SortedMap;
 use kafka::command::NodeCommand;
@@ -24,13 +24,6 @@ use kafka::node::ReplyTo;
 use kafka::time::{Micros, Time};
 use kafka::transaction::records::TransactionState;
 use std::sync::Arc;
-
-/// A point in the exchange of a request: before it arrives ([`Side::Request`]), or after it has succeeded.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Moment {
-    pub side: Side,
-    pub api: ApiKey,
-}
 
 /// A fault that waits for a matching request.
 #[derive(Clone, Debug)]

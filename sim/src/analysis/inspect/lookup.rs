@@ -46,7 +46,7 @@ struct Segment<'a> {
 }
 
 /// The state of a lookup of an offset or a timestamp in a partition's files, while the lookup is in progress.
-struct Search<'a> {
+struct LookupState<'a> {
     disk: &'a SimDisk,
     directory: &'a Directory,
     lookup: Lookup,
@@ -72,7 +72,7 @@ fn segments<'a>(disk: &SimDisk, directory: &'a Directory) -> Vec<Segment<'a>> {
 
 /// Looks up an offset, as a broker does for a Fetch request.
 pub(crate) fn of_offset(disk: &SimDisk, directory: &Directory, offset: i64) -> Lookup {
-    let mut search = Search { disk, directory, lookup: Lookup::default() };
+    let mut search = LookupState { disk, directory, lookup: Lookup::default() };
     let segments = segments(disk, directory);
     let start = directory.log_start_offset.unwrap_or(0);
     let end = directory.log_end_offset.unwrap_or_else(|| {
@@ -115,7 +115,7 @@ pub(crate) fn of_offset(disk: &SimDisk, directory: &Directory, offset: i64) -> L
 
 /// Looks up the first record at or after a timestamp, as a broker does for a ListOffsets request.
 pub(crate) fn of_timestamp(disk: &SimDisk, directory: &Directory, timestamp: i64) -> Lookup {
-    let mut search = Search { disk, directory, lookup: Lookup::default() };
+    let mut search = LookupState { disk, directory, lookup: Lookup::default() };
     let segments = segments(disk, directory);
     let start = directory.log_start_offset.unwrap_or(0);
     let largest = |segment: &Segment<'_>| segment.file.segment.as_ref()?.largest_timestamp;
@@ -201,7 +201,7 @@ fn no_entry(entries: usize, wanted_offset_or_timestamp: i64) -> String {
     }
 }
 
-impl Search<'_> {
+impl LookupState<'_> {
     fn step(&mut self, step: &'static str, text: String) {
         self.lookup.steps.push(Step { step, text });
     }

@@ -5,7 +5,8 @@ use super::subject::Subject;
 use crate::scenarios::text::parse::parse;
 use crate::search::explore::found::titled;
 use crate::search::explore::report::{failing, failing_json};
-use crate::search::shrink::{Order, shrink};
+use crate::search::shrink::order::Order;
+use crate::search::shrink::shrink;
 use serde_json::{Value, json};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
@@ -56,7 +57,7 @@ pub fn shrunk(subject: &Subject, report: Tell<'_>) -> Result<Value, Problem> {
     let validated = subject.validated()?;
     let mut case = Case::of(validated.scenario(), first_era(&validated), subject.seed_for(&validated)?);
     case.rules = subject.overrides()?;
-    let mut go_on = |progress: &crate::search::shrink::Progress| {
+    let mut go_on = |progress: &crate::search::shrink::order::Progress| {
         report(&json!({ "pass": progress.pass, "tries": progress.tries, "steps": progress.steps }))
     };
     let order = Order { case, failure: None, most_tries: u64::MAX, go_on: &mut go_on };

@@ -95,7 +95,7 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
         let mut deepest = None;
         for first in &candidates {
             let half = budget.div_ceil(2);
-            let mut search = Search {
+            let mut search = TimingSearch {
                 recording,
                 budget: half,
                 work: work / 2,
@@ -185,7 +185,7 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
     }))
 }
 
-struct Search<'a> {
+struct TimingSearch<'a> {
     recording: &'a Recording,
     budget: u32,
     /// The work that the search may still spend to make the simulator match the recorded real cluster. Each simulated
@@ -206,7 +206,7 @@ struct Search<'a> {
 ///   description, and the latest step comes first.
 type Found = (usize, Vec<(usize, String)>);
 
-impl<'a> Search<'a> {
+impl<'a> TimingSearch<'a> {
     fn all_steps(&mut self, player: &Player<'a>) -> Option<Found> {
         self.go(0, player, 0, &mut Vec::new())
     }

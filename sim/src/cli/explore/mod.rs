@@ -13,7 +13,7 @@ use super::outcome::CommandOutcome;
 use super::{interrupt, panics};
 use crate::scenarios::text::parse::parse;
 use crate::search::explore::found::Found;
-use crate::search::explore::parts::{Finished, Search, finished_before};
+use crate::search::explore::parts::{Finished, SplitSearch, finished_before};
 use crate::search::explore::report;
 use crate::search::jobs::{Jobs, in_parallel};
 use simulator::scenarios::problem::Problem;
@@ -76,7 +76,7 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
     let files = (!arguments.twice).then(|| Files::open(found)).transpose()?;
     files.iter().for_each(|files| panics::save_in(&files.found));
     let own = part.unwrap_or(Part::WHOLE);
-    let search = Search::new(&question, seed, trials, during, own.of).guided(arguments.guided);
+    let search = SplitSearch::new(&question, seed, trials, during, own.of).guided(arguments.guided);
     if part.is_some() && finished_before(found, &search, own)? {
         out.error(&format!(
             "note: {search_part} has already finished and is not run again; its result is in {directory}\n",

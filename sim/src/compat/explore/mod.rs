@@ -54,7 +54,7 @@ pub mod line {
 #[doc(hidden)]
 pub mod parts {
     pub use super::results::{Finished, Sum};
-    pub use crate::search::explore::parts::{Search, finished_before};
+    pub use crate::search::explore::parts::{SplitSearch as Search, finished_before};
     pub use simulator::search::explore::part::Part;
 }
 

@@ -7,7 +7,7 @@
 use super::generators::Drawn;
 use super::results::Outcome;
 use crate::search::explore::line_reading;
-use crate::search::explore::parts::Search;
+use crate::search::explore::parts::SplitSearch;
 use kafka::era::{Era, Release};
 use simulator::compat::convert::{Convert, mirror};
 use simulator::compat::grammar::Cluster;
@@ -208,15 +208,15 @@ impl Question {
     }
 }
 
-impl Search {
+impl SplitSearch {
     pub fn of(
         question: &Question,
         seed: u64,
         trials: Option<u64>,
         during: Option<Duration>,
         parts: u64,
-    ) -> Search {
-        Search::new(&question.to_working(), seed, trials, during, parts)
+    ) -> SplitSearch {
+        SplitSearch::new(&question.to_working(), seed, trials, during, parts)
     }
 
     pub fn question(&self) -> Result<Question, Problem> {

@@ -1,7 +1,7 @@
 //! The released results of trials, of searches and of their parts.
 
 use super::questions::{Line, Question};
-use crate::search::explore::parts::{self, Search};
+use crate::search::explore::parts::{self, SplitSearch};
 use kafka::note::Decided;
 use simulator::compat::convert::{Convert, edit, mirror, same};
 use simulator::compat::grammar::Scenario;
@@ -22,7 +22,7 @@ use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-same!(Search);
+same!(SplitSearch);
 
 mirror! {
     /// The result of one trial.
@@ -122,12 +122,12 @@ mirror! {
 
     /// The result of one part of a split search.
     #[derive(Clone, Debug)]
-    pub struct Finished = parts::Finished { search: Search, number: u64, millis: u64, summary: Summary }
+    pub struct Finished = parts::Finished { search: SplitSearch, number: u64, millis: u64, summary: Summary }
 
     /// The combined result of the finished parts of a split search.
     #[derive(Clone, Debug)]
     pub struct Sum = parts::Sum {
-        search: Search, summary: Summary, millis: u64, longest_millis: u64, missing: BTreeSet<u64>,
+        search: SplitSearch, summary: Summary, millis: u64, longest_millis: u64, missing: BTreeSet<u64>,
     }
 }
 

@@ -147,7 +147,7 @@ pub mod plan {
     use simulator::compat::grammar::ValidScenario;
     use simulator::scenarios::run::plan as working;
 
-    pub use simulator::scenarios::run::plan::Plan;
+    pub use simulator::scenarios::run::plan::ClusterPlan as Plan;
 
     pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
         working::plan(&ready.to_working(), era)

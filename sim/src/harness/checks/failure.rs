@@ -8,11 +8,11 @@ use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::time::Micros;
 use serde::Serialize;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::trace::layout::counted;
 use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::scenarios::words::Span;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
 
 /// The most ids of one list in the JSON form.
 const MOST_LISTED: usize = 1000;

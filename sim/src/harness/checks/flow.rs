@@ -9,8 +9,8 @@ use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use simulator::base::markers::feed_of;
+use simulator::base::programs::system::Caller;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
-use simulator::simulation::system::Caller;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.

@@ -8,10 +8,10 @@ use crate::harness::history::{ClusterHistory, Entry, ServiceHistory, entries_of}
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::time::{Micros, Time};
 use serde::Serialize;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::{Exit, InstanceId};
 use simulator::observers::trace::layout::{counted, few};
 use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::{Exit, InstanceId};
 use std::collections::BTreeSet;
 
 /// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default

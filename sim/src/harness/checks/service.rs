@@ -12,9 +12,9 @@ use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
 use serde::{Serialize, Serializer};
+use simulator::base::programs::incident::What;
 use simulator::observers::trace::layout::{counted, few};
 use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
-use simulator::simulation::incidents::What;
 use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.

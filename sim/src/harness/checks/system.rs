@@ -5,8 +5,8 @@ use super::failure::{Kind, ServiceFailure};
 use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
 use crate::harness::plan::ServicePlan;
 use serde::Serialize;
+use simulator::base::programs::system::Caller;
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::system::Caller;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Serialize)]

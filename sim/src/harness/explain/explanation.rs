@@ -17,8 +17,8 @@ use kafka::collections::SharedSort;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
+use simulator::base::programs::incident::{Incident, What};
 use simulator::observers::trace::layout::few;
-use simulator::simulation::incidents::{Incident, What};
 
 /// The most incidents in an explanation.
 const MOST_INCIDENTS: usize = 6;

@@ -3,8 +3,8 @@
 use super::wording::{Event, seconds};
 use crate::harness::history::{Mark, RunHistory};
 use kafka::collections::SharedSort;
-use simulator::simulation::incidents::What;
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::incident::What;
+use simulator::base::programs::instance::InstanceId;
 
 /// Returns the marks in the order of time. A run with resets has none, because the time of each cluster begins anew.
 pub(crate) fn marks_for(instance: InstanceId, history: &RunHistory) -> Vec<Mark> {

@@ -12,9 +12,9 @@ use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::Time;
+use simulator::base::programs::incident::What;
 use simulator::observers::checkers::share::account::{Entry, Fate};
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::incidents::What;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
 const MOST_SHOWN: usize = 3;

@@ -8,9 +8,9 @@ use crate::harness::checks::{Judged, SeedFailure, SeedOutcome, Unjudged};
 use crate::harness::history::{ClusterHistory, RunHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use crate::host::{Caveat, Concern};
+use simulator::base::programs::incident::{Incident, What};
 use simulator::observers::trace::layout::{abbreviated, counted};
 use simulator::search::causes::failure::Failure as KafkaFailure;
-use simulator::simulation::incidents::{Incident, What};
 
 const FATAL_ERRORS: &str = "the faults included errors that a client may not retry; for a test that does not \
     handle them, use `--chaos everything`";

@@ -11,10 +11,10 @@ use crate::harness::history::system::ServerExchange;
 use crate::harness::history::traffic::{About, Followed, Traffic};
 use crate::harness::history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::{Caller, Hit};
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::{Caller, Hit};
 
 /// The most requests of one kind that are shown from the beginning, and from the end.
 const AT_EACH_END: usize = 4;

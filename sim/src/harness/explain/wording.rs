@@ -11,10 +11,10 @@ use kafka::share::StateCause;
 use kafka::time::{Micros, Time};
 use serde::{Serialize, Serializer};
 use simulator::base::nodes::CLIENT_PREFIX;
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::{Caller, Direction, Transfer};
 use simulator::observers::trace::layout::{counted, offset_range};
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::{Caller, Direction, Transfer};
 use std::fmt;
 use std::sync::Arc;
 

@@ -12,8 +12,8 @@ use kafka::messages::ApiKey::{
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::simulation::client_timeouts::ClientTimeouts;
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::client_timeouts::ClientTimeouts;
+use simulator::base::programs::instance::InstanceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -20,12 +20,12 @@ use crate::host::Clock;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
+use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::search::explore::draw::{Draw, Draws, Purpose};
 use simulator::search::explore::profile::Profile as ClusterProfile;
-use simulator::simulation::instances::InstanceId;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

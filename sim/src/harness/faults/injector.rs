@@ -8,10 +8,10 @@ use crate::harness::history::Fault;
 use crate::harness::history::coverage::{Cell, Coverage};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
+use simulator::base::programs::system::Transfer;
 use simulator::scenarios::run::live::TIME_FOR_MESSAGES;
 use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::scenarios::step::Step;
-use simulator::simulation::system::Transfer;
 use std::collections::BTreeSet;
 
 /// The distance between the numbers of the first episodes of two series.

@@ -55,9 +55,20 @@ enum Kind {
     IsolateController,
 }
 
-/// How often each profile chooses each kind of fault. The columns are `elections`, `durability`, `network`,
-/// `everything`, `groups`, `clients`, `quorum` and `transactions`.
-const WEIGHTS: &[(Kind, [u32; 8])] = &[
+/// The profile of each column of [`WEIGHTS`]. The other profiles choose the workload, so `--chaos` refuses them.
+const COLUMNS: [ClusterProfile; 8] = [
+    ClusterProfile::Elections,
+    ClusterProfile::Durability,
+    ClusterProfile::Network,
+    ClusterProfile::Everything,
+    ClusterProfile::Groups,
+    ClusterProfile::Clients,
+    ClusterProfile::Quorum,
+    ClusterProfile::Transactions,
+];
+
+/// How often each profile chooses each kind of fault.
+const WEIGHTS: &[(Kind, [u32; COLUMNS.len()])] = &[
     (Kind::Kill, [6, 2, 0, 6, 3, 1, 2, 3]),
     (Kind::Pause, [4, 0, 0, 3, 2, 1, 1, 2]),
     (Kind::Shutdown, [4, 0, 0, 3, 2, 1, 2, 2]),
@@ -115,9 +126,12 @@ impl Machines {
             let problem = format!("`--chaos {}` needs a cluster with {needs}", profile.name());
             return Err(Problem::new(problem).help("choose another profile, or a newer release with `--era`"));
         }
-        let weights = WEIGHTS.iter().map(|(kind, weights)| (*kind, weights[profile as usize]));
-        let kinds = weights.filter(|(kind, weight)| *weight > 0 && machines.is_possible(*kind, era.release));
-        machines.kinds = kinds.collect();
+        let column = COLUMNS.iter().position(|it| *it == profile).expect("`--chaos` offers the profile");
+        for &(kind, weights) in WEIGHTS {
+            if weights[column] > 0 && machines.is_possible(kind, era.release) {
+                machines.kinds.push((kind, weights[column]));
+            }
+        }
         Ok(machines)
     }
 
@@ -265,4 +279,15 @@ fn duration(kind: Kind, draw: Draw) -> Micros {
         _ => draw.between(11, 10, 40),
     };
     Micros(tenths * 100_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_profile_that_chaos_offers_has_a_column() {
+        let offered = ClusterProfile::ALL.into_iter().filter(|profile| !profile.needs_own_workload());
+        assert_eq!(Vec::from_iter(offered), COLUMNS);
+    }
 }

@@ -6,10 +6,10 @@ use super::steps::{CLIENTS, Direction, cut, link, seconds, to_instance, wait};
 use super::theme::Theme;
 use crate::harness::history::coverage::Length;
 use kafka::time::Micros;
+use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::step::{InstanceStep, Step};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
-use simulator::simulation::instances::InstanceId;
 
 /// The durations in seconds. Each is just above a default: `request.timeout.ms`; `session.timeout.ms`;
 /// `transaction.timeout.ms` and `max.block.ms`; `delivery.timeout.ms`; `max.poll.interval.ms`.

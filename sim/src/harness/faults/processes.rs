@@ -17,15 +17,15 @@ use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Moment {
+enum Trigger {
     Before(ApiKey),
     After(ApiKey),
     Now,
 }
 
-use Moment::{After, Before, Now};
+use Trigger::{After, Before, Now};
 
-impl Moment {
+impl Trigger {
     /// Returns the key `before` of a step.
     fn before(self) -> Option<String> {
         if let Before(api) = self { Some(api.name().to_owned()) } else { None }
@@ -63,7 +63,7 @@ enum Kind {
     TimeOut,
 }
 
-const WEIGHTS: &[(Kind, Moment, u32)] = &[
+const WEIGHTS: &[(Kind, Trigger, u32)] = &[
     (Kind::Kill, After(OffsetCommit), 10),
     (Kind::Kill, After(ShareAcknowledge), 10),
     (Kind::Kill, Before(OffsetCommit), 4),
@@ -115,7 +115,7 @@ const WEIGHTS: &[(Kind, Moment, u32)] = &[
     (Kind::TimeOut, Before(EndTxn), 4),
 ];
 
-fn is_possible(kind: Kind, moment: Moment, circumstances: &Circumstances<'_>) -> bool {
+fn is_possible(kind: Kind, moment: Trigger, circumstances: &Circumstances<'_>) -> bool {
     let usage = circumstances.usage;
     if moment.api().is_some_and(|api| !usage.expects(api)) {
         return false;
@@ -141,7 +141,7 @@ pub(super) fn add_instance(draw: Draw, circumstances: &Circumstances<'_>) -> Opt
     })
 }
 
-fn steps(kind: Kind, moment: Moment, draw: Draw, circumstances: &Circumstances<'_>) -> Vec<Step> {
+fn steps(kind: Kind, moment: Trigger, draw: Draw, circumstances: &Circumstances<'_>) -> Vec<Step> {
     let instance = || match moment {
         Now => to_instance(draw.of(3, circumstances.instances)),
         _ => InstanceStep { before: moment.before(), after: moment.after(), ..InstanceStep::default() },

@@ -9,11 +9,11 @@ use super::theme::Theme;
 use crate::harness::history::coverage::{Cell, Length, Point, Target};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::{Caller, Transfer};
 use simulator::scenarios::step::{ServerStep, Step};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::{Caller, Transfer};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time without an exchange after which only a new process is expected to use a server, as it is with a registry.
@@ -203,8 +203,8 @@ impl Servers<'_> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
+    use simulator::base::programs::system::Direction;
     use simulator::search::explore::draw::{Draws, Purpose};
-    use simulator::simulation::system::Direction;
 
     /// Returns the usage after one request of an instance at the time 0.
     pub fn usage(is_http: bool, ids: &[&str]) -> ServerUsage {

@@ -2,9 +2,9 @@
 
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
+use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::step::{Cut, InstanceStep, Link, Messages, Sentence, Skip, Step};
 use simulator::scenarios::words::{Many, Role, Span};
-use simulator::simulation::instances::InstanceId;
 
 /// The name of the node that stands for all real clients.
 pub const CLIENTS: &str = "clients";

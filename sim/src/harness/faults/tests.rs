@@ -14,11 +14,11 @@ use crate::scenarios::text::parse::parse;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey::{self, *};
 use kafka::time::Time;
+use simulator::base::programs::client_timeouts::ClientTimeouts;
+use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::eras;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
-use simulator::simulation::client_timeouts::ClientTimeouts;
-use simulator::simulation::instances::InstanceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 const INSTANCES: &[InstanceId] = &[InstanceId::of_command(1), InstanceId::of_command(2)];

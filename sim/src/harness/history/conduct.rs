@@ -2,7 +2,7 @@
 
 use kafka::error::ErrorCode;
 use kafka::time::{Micros, Time};
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::instance::InstanceId;
 use std::collections::BTreeMap;
 
 /// The longest pause within one series of equal troubles.

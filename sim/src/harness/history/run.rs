@@ -13,12 +13,12 @@ use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
 use simulator::search::causes::failure::Failure;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,8 +3,8 @@
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
 use simulator::base::part_name::PartName;
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::{Caller, Hit};
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::{Caller, Hit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

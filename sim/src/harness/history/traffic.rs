@@ -10,10 +10,9 @@ use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
 use kafka::share::AcknowledgeType;
 use kafka::time::Time;
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::share::account::{Entry, Fate};
-use simulator::simulation::instances::InstanceId;
-use std::ops::Range;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 /// The record whose traffic is wanted.

@@ -3,12 +3,12 @@
 use super::strictness::Strictness;
 use kafka::ids::Topic;
 use kafka::time::Micros;
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use simulator::scenarios::verbs::outline::Outline;
-use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! The files that `trial test` saves for a seed.
 
 use crate::harness::explain::marks_for;
-use crate::harness::run::Run;
+use crate::harness::run::FinishedRun;
 use simulator::scenarios::problem::Problem;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -70,7 +70,12 @@ pub fn write(path: &Path, text: &str) -> Result<(), Problem> {
 impl Found {
     /// Saves the session and the output of a run, and the text of its scenario. A number follows `name` if an earlier
     /// failure has that name.
-    pub fn save(run: &Run, scenario: Option<&str>, directory: &Path, name: &str) -> Result<Found, Problem> {
+    pub fn save(
+        run: &FinishedRun,
+        scenario: Option<&str>,
+        directory: &Path,
+        name: &str,
+    ) -> Result<Found, Problem> {
         std::fs::create_dir_all(directory).map_err(cannot_write(directory))?;
         let file = |stem: &str, ending: &str| directory.join(format!("{stem}.{ending}"));
         let mut stem = name.to_owned();

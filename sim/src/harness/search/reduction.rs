@@ -9,7 +9,7 @@ use crate::harness::explain::{Explanation, FailureReport};
 use crate::harness::faults::{Feed, Schedule};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
-use crate::harness::run::{Calls, Control, Groundwork, Run, run};
+use crate::harness::run::{Calls, Control, FinishedRun, Groundwork, run};
 use crate::search::jobs;
 use simulator::scenarios::problem::Problem;
 
@@ -24,7 +24,7 @@ struct Reduction<'a> {
     result: &'a SeedResult,
     groundwork: &'a Groundwork,
     /// The runs that have had the failure, each with its faults.
-    failed: Vec<(Vec<Fault>, Run)>,
+    failed: Vec<(Vec<Fault>, FinishedRun)>,
     problem: Option<Problem>,
 }
 

@@ -1,18 +1,17 @@
 //! Runs a seed again in virtual time, and names the first difference between its runs.
 
-use crate::harness::checks::excerpts;
-use crate::harness::checks::{Judged, SeedOutcome};
+use crate::harness::checks::{Judged, SeedOutcome, excerpts};
 use crate::harness::cluster::{Input, ServiceEvent, SystemEvent};
 use crate::harness::processes::LogFile;
-use crate::harness::run::Run;
+use crate::harness::run::FinishedRun;
 use crate::harness::simulated::file::SessionFile;
 use crate::host::{CallDifference, Caveat, Concern, supervised};
 use kafka::collections::Collect;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::trace::layout::abbreviated;
 use simulator::scenarios::problem::Problem;
-use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 
@@ -64,9 +63,9 @@ pub(crate) struct Difference {
 /// # Errors
 /// Those of `run_again`.
 pub(super) fn check(
-    run: &mut Run,
+    run: &mut FinishedRun,
     judged: &mut Judged,
-    run_again: &dyn Fn() -> Result<Option<Run>, Problem>,
+    run_again: &dyn Fn() -> Result<Option<FinishedRun>, Problem>,
 ) -> Result<Option<Repeat>, Problem> {
     let Some(second) = run_again()? else { return Ok(None) };
     let second_judged = Judged::of(&second.history);
@@ -99,18 +98,18 @@ pub(super) fn check(
 }
 
 impl Difference {
-    fn new(effect: String, runs: [&Run; 2]) -> Difference {
+    fn new(effect: String, runs: [&FinishedRun; 2]) -> Difference {
         let [one, other] = runs.map(|run| run.program.trace_file());
         let call = supervised::first_differing_call([&one, &other]);
         let caller = call.as_ref().map_or(String::new(), |call| runs[0].program.owner_of(call.container));
         Difference { effect, call, caller }
     }
 
-    fn of_inputs(runs: [&Run; 2]) -> Difference {
+    fn of_inputs(runs: [&FinishedRun; 2]) -> Difference {
         Difference::new(in_inputs(runs).unwrap_or("no recorded request shows where".to_owned()), runs)
     }
 
-    fn of_outputs(runs: [&Run; 2]) -> Option<Difference> {
+    fn of_outputs(runs: [&FinishedRun; 2]) -> Option<Difference> {
         let effect = runs[0].program.logs().iter().find_map(|log| in_output(runs, log))?;
         Some(Difference::new(effect, runs))
     }
@@ -218,7 +217,7 @@ fn first_difference<T>(
 }
 
 /// Returns how a log differs.
-fn in_output(runs: [&Run; 2], log: &LogFile) -> Option<String> {
+fn in_output(runs: [&FinishedRun; 2], log: &LogFile) -> Option<String> {
     let lines = runs.map(|run| {
         let file = std::fs::File::open(run.program.path_of(log)).into_iter();
         let lines = file.flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
@@ -232,7 +231,7 @@ fn in_output(runs: [&Run; 2], log: &LogFile) -> Option<String> {
 }
 
 /// Returns the first input of the cluster that differs.
-fn in_inputs(runs: [&Run; 2]) -> Option<String> {
+fn in_inputs(runs: [&FinishedRun; 2]) -> Option<String> {
     let [one, other] = runs.map(|run| SessionFile::read(&run.program.session_file()).ok());
     let files = [one?, other?];
     let all = files.each_ref().map(|file| {

@@ -11,7 +11,7 @@ use crate::harness::explain::FailureReport;
 use crate::harness::faults::{Feed, Schedule};
 use crate::harness::history::RunHistory;
 use crate::harness::history::coverage::Coverage;
-use crate::harness::run::{Calls, Control, Run, run};
+use crate::harness::run::{Calls, Control, FinishedRun, run};
 use crate::harness::server::Reached;
 use crate::host::Clock;
 use crate::host::real::processes::allow_more_files;
@@ -29,7 +29,7 @@ const UNLIMITED: usize = u32::MAX as usize;
 
 /// A seed that a worker thread has run.
 struct Finished {
-    run: Run,
+    run: FinishedRun,
     judged: Judged,
     result: SeedResult,
 }
@@ -140,7 +140,7 @@ impl SeedSearch<'_> {
         calm: &WithoutFaults,
         calls: Calls,
         is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<Option<Run>, Problem> {
+    ) -> Result<Option<FinishedRun>, Problem> {
         let status = Mutex::new(first);
         let locked = || status.lock().expect("no user of the status panics");
         let control = Control { on_turn: &|reached| locked().reached = reached, is_cancelled };
@@ -229,7 +229,7 @@ impl SeedSearch<'_> {
         calm.has(failure, feed_of(history), &self.plan, is_cancelled).map(Some)
     }
 
-    fn save(&self, run: &Run, result: &SeedResult) -> Result<Found, Problem> {
+    fn save(&self, run: &FinishedRun, result: &SeedResult) -> Result<Found, Problem> {
         // A scenario has the faults of only one cluster, and none of them matters if the service has never connected.
         let needs_scenario = self.own_scenario.is_none()
             && !run.history.was_reset()

@@ -16,11 +16,11 @@ use crate::harness::plan::{ServicePlan, Setup};
 use crate::host::Clock;
 use kafka::ids::Topic;
 use kafka::time::Time;
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::simulation::instances::InstanceId;
 
 pub(crate) struct Simulated<'a> {
     session: Session<'a>,

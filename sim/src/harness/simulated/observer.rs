@@ -10,10 +10,10 @@ use crate::harness::plan::ServicePlan;
 use kafka::ids::Topic;
 use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::Hit;
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::simulation::World;
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::Hit;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

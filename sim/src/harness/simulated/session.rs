@@ -13,14 +13,14 @@ use crate::harness::history::{Ending, Observations, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::scenarios::text::step_list::parse_list;
 use kafka::time::Time;
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::Hit;
 use simulator::observers::trace::entry::Voice;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::live::{LiveRun, Notice, Observed, Observer, Start};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Span;
 use simulator::simulation::World;
-use simulator::simulation::instances::InstanceId;
-use simulator::simulation::system::Hit;
 use std::sync::Arc;
 
 pub(super) struct Session<'a> {

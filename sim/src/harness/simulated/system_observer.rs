@@ -6,8 +6,8 @@ use crate::harness::history::{Entry, Lane, Log, Observations, Position, State};
 use bytes::Bytes;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
+use simulator::base::programs::system::{Caller, Direction, Hit, Transfer};
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::system::{Caller, Direction, Hit, Transfer};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

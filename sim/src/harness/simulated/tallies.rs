@@ -4,7 +4,7 @@ use crate::harness::history::traffic::Tally;
 use kafka::error::ErrorCode;
 use kafka::messages::{ApiKey, Response};
 use kafka::time::Time;
-use simulator::simulation::instances::InstanceId;
+use simulator::base::programs::instance::InstanceId;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;

@@ -9,11 +9,11 @@ use crate::gateway::is_virtual_port_of_cluster;
 use crate::gateway::system::Served;
 use crate::harness::plan::system::{Companion, Daemon, Service, System};
 use simulator::base::part_name::PartName;
+use simulator::base::programs::instance::MOST_INSTANCES;
 use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
 use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
-use simulator::simulation::instances::MOST_INSTANCES;
 use std::collections::BTreeMap;
 use std::path::Path;
 

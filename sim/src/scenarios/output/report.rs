@@ -6,6 +6,7 @@ mod damage;
 mod log_tests;
 mod removed;
 
+use super::report::removed::MOST_NAMED;
 use super::setup;
 use crate::scenarios::output::deciding_rule::{differences as differences_of_eras, neighbours};
 use kafka::collections::SharedSort;
@@ -20,8 +21,7 @@ use simulator::observers::trace::layout::{PAGE, page, table, wrapped};
 use simulator::observers::trace::story::{Ending, StoryInput, render};
 use simulator::scenarios::file::{NOTHING_BROKEN, Verdict};
 use simulator::scenarios::run::compare::{differences, fits};
-use simulator::scenarios::run::numbers;
-use simulator::scenarios::run::{Aborted, RunResult, Unmet};
+use simulator::scenarios::run::{Aborted, RunResult, Unmet, numbers};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::simulation::World;
 use simulator::simulation::figures::Experience;
@@ -97,9 +97,6 @@ pub fn of_clients(result: &RunResult) -> Vec<String> {
     let counts = result.figures.in_words_with(Vec::new());
     [damage_lines(result, &experience), vec![counts], experience.lines()].concat()
 }
-
-/// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
-const MOST_NAMED: usize = 6;
 
 /// Describes the anomalies that clients could observe in a run, such as duplicate records. If no violated correctness
 /// property accounts for an anomaly, the text explains how the anomaly can occur although Kafka behaves correctly.

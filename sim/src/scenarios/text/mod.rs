@@ -1,7 +1,7 @@
 //! Reads scenario files, and reports errors with their position in the file.
 //!
-//! serde compiles the whole grammar into the package that reads it. A trial reads no text, so that is done here, without
-//! optimization.
+//! serde compiles the whole grammar into the package that reads it. A trial reads no text, so that is done here,
+//! without optimization.
 //!
 //! - [`parse`] turns a file's text into a scenario, and [`step_list`] does so for steps that are sent to a server.
 //! - [`spelling`] accepts comments and common alternative spellings, and [`migration`] detects older formats.

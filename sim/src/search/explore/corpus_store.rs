@@ -3,8 +3,8 @@
 //! Each part of a search writes its own file, and reads the files of all parts when it starts. A file has the counts of
 //! all states, and the runs of the rarest ones. A run is stored as its root's seed and its steps.
 
+use super::parts::SplitSearch;
 use crate::search::explore::found::write_whole;
-use crate::search::explore::parts::Search;
 use crate::search::explore::parts::file::checksum;
 use fs4::{FileExt, TryLockError};
 use kafka::collections::SharedSort;
@@ -52,7 +52,7 @@ struct Saved {
     /// The build of Trial that wrote the file.
     build: String,
     /// The options that the runs depend on.
-    search: Search,
+    search: SplitSearch,
     /// The number of the first trial that the search has not run. `u64::MAX` means that no number is left.
     next_trial: u64,
     /// Each state, with the numbers of trials that reached it and that continued from it.
@@ -129,8 +129,8 @@ impl Store {
 }
 
 /// Returns the options that the runs of a corpus depend on.
-fn options(question: &Question) -> Search {
-    Search::new(&Question { properties: Vec::new(), ..question.clone() }, 0, None, None, 1)
+fn options(question: &Question) -> SplitSearch {
+    SplitSearch::new(&Question { properties: Vec::new(), ..question.clone() }, 0, None, None, 1)
 }
 
 fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {

@@ -1,7 +1,7 @@
 //! The input and the output of `trial explore`. The simulator generates and runs the trials.
 //!
-//! [`cluster_file`] and [`line_reading`] read what the user gives. [`report`] prints the results, and [`found`] saves failing
-//! trials. [`parts`] splits a search over machines, and `corpus_store` saves what a guided search has learned.
+//! [`cluster_file`] and [`line_reading`] read what the user gives. [`report`] prints the results, and [`found`] saves
+//! failing trials. [`parts`] splits a search over machines, and `corpus_store` saves what a guided search has learned.
 
 pub mod cluster_file;
 #[cfg(feature = "cli")]

@@ -23,16 +23,20 @@
 //! To save time, the shrinker keeps simulation snapshots, called forks, between the steps of the current scenario. It
 //! does so both without and with the fix. A candidate resumes from the last snapshot before its first changed step.
 
-use super::{Executor, Progress, limits};
+use super::limits;
+use super::order::Progress;
 use kafka::era::Release;
 use kafka::time::Micros;
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{Budget, Fork, Going, Gone, Keep, go};
+use simulator::scenarios::source::Path;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::Span;
 use simulator::search::causes::case::{Case, era_of};
 use simulator::search::causes::change::{Change, later};
+use simulator::search::causes::executor::Executor;
 use simulator::search::causes::failure::Failure;
 use simulator::search::causes::fixing_changes::Reason;
 use std::collections::BTreeSet;
@@ -186,7 +190,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         // A `run_until` step waits for a condition, and may have timed out in the failing run. Before shrinking starts,
         // replace each such step with a `run_for` step, which simply waits for the same duration.
         let mut plan = gone.realised.clone();
-        super::waits::give_up_on(&mut plan, &bench.held.plan, &gone.unmet);
+        super::bench::give_up_on(&mut plan, &bench.held.plan, &gone.unmet);
         bench.hold(plan);
         Ok(bench)
     }
@@ -413,4 +417,33 @@ fn same_world(one: &Scenario, other: &Scenario) -> bool {
 fn spread(forks: Vec<Fork>) -> Vec<Fork> {
     let every = forks.len().div_ceil(MOST_FORKS).max(1);
     forks.into_iter().step_by(every).collect()
+}
+
+/// The default time limit of a `run_until` step.
+const DEFAULT_WAIT_LIMIT: Span = Span(Micros(60_000_000));
+
+/// Replaces each `run_until` step that timed out waiting for its condition with a `run_for` step that waits as long as
+/// that timeout. `unmet` has the JSON paths, in the scenario `original`, of the steps that timed out.
+pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<String>) {
+    let path = Path::default().key("steps");
+    for (index, step) in original.steps.iter().enumerate() {
+        if let (true, Step::RunUntil(until)) = (unmet.contains(&path.index(index).to_string()), step) {
+            let waited = Step::RunFor(until.within.unwrap_or(DEFAULT_WAIT_LIMIT));
+            if let Some(place) = plan.steps.iter().position(|own| own == step) {
+                plan.steps[place] = waited;
+            }
+        }
+    }
+}
+
+/// The number of seeds used to measure how reliably a scenario fails.
+pub const ROBUST: u64 = 20;
+
+/// Runs the scenario that is being shrunk with each seed below [`ROBUST`], and returns the seeds for which it fails.
+pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
+    let (case, held) = (bench.case(), &*bench);
+    let verdict = held.verdict();
+    let all = bench.executor.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
+    bench.count("seeds", ROBUST);
+    (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
 }

@@ -5,7 +5,6 @@
 //! condition, the scenario must still fail in the same way, and for at least as many seeds. The condition with which
 //! the scenario fails for the most seeds is chosen. In a tie, the most readable condition is chosen.
 
-use super::Executor;
 use super::bench::Bench;
 use super::waits::best;
 use kafka::broker::replica::view::Role as ReplicaRole;
@@ -20,6 +19,7 @@ use simulator::scenarios::step::{RunUntil, Step, When};
 use simulator::scenarios::syntax::json;
 use simulator::scenarios::words::{Many, Partition, Role};
 use simulator::search::causes::case::era_of;
+use simulator::search::causes::executor::Executor;
 
 /// Tries to replace each scenario step that waits for a fixed duration (`run_for`) with a step that waits for a
 /// condition (`run_until`).

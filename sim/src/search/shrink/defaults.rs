@@ -6,14 +6,14 @@
 //! failure. Without explicit settings, the results would also differ where a default has changed. For example, an
 //! unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
 
-use super::Executor;
-use super::report::outcomes;
+use super::releases::outcomes;
 use kafka::config::{ConfigKind, DefaultValue, default_of, has_an_effect, names};
 use kafka::era::{Era, Release};
 use simulator::scenarios::eras::can_run;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::names::ClientKind;
 use simulator::scenarios::words::{Setting, Table};
+use simulator::search::causes::executor::Executor;
 
 /// A Kafka setting that the scenario leaves unset, and its default value. `client` is the index of the scenario's
 /// client that has the setting, or `None` for a cluster-wide broker setting.

@@ -5,12 +5,10 @@
 //! seed, the scenario is first reduced with the original seed only. Waits for a fixed duration are then replaced with
 //! waits for a condition, so that the scenario fails for more seeds. From then on it must keep failing for those seeds.
 
-use super::bench::Bench;
-use super::{Executor, cluster, conditions, records, roles, steps, waits};
+use super::bench::{Bench, ROBUST, failing};
+use super::{cluster, conditions, records, roles, steps, waits};
 use simulator::scenarios::file::Scenario;
-
-/// The number of seeds used to measure how reliably a scenario fails.
-pub const ROBUST: u64 = 20;
+use simulator::search::causes::executor::Executor;
 
 /// Shrinks a failing scenario by applying every kind of simplification (pass).
 pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
@@ -94,15 +92,6 @@ fn to_a_fixpoint<'b, C: Executor>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut
 /// events at random. The change is kept only if the scenario still fails.
 fn remove_randomness<C: Executor>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
-}
-
-/// Runs the scenario that is being shrunk with each seed below [`ROBUST`], and returns the seeds for which it fails.
-pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
-    let (case, held) = (bench.case(), &*bench);
-    let verdict = held.verdict();
-    let all = bench.executor.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
-    bench.count("seeds", ROBUST);
-    (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
 }
 
 /// Applies one kind of simplification to the failing scenario as often as possible. `candidates` returns simpler copies

@@ -13,9 +13,9 @@
 
 use super::bench::Bench;
 use super::defaults::written_down;
-use super::{Executor, FEW_SEEDS, SEEDS, Shrunk};
+use super::order::{FEW_SEEDS, SEEDS, Shrunk};
+use super::releases::{name_of, outcomes, ready, verdict};
 use crate::scenarios::text::edit::renamed;
-use crate::scenarios::text::parse::parse;
 use kafka::collections::{Collect, SharedSort};
 use kafka::era::{Era, Release};
 use simulator::observers::checkers::PROPERTIES;
@@ -23,12 +23,10 @@ use simulator::scenarios::eras::can_run;
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::run::compare::differences;
 use simulator::scenarios::run::run;
-use simulator::scenarios::source::Source;
 use simulator::scenarios::step::{Sentence, Step};
-use simulator::scenarios::validate::{ValidScenario, validate};
 use simulator::scenarios::words::Table;
-use simulator::scenarios::write::write;
 use simulator::search::causes::case::Case;
+use simulator::search::causes::executor::Executor;
 use simulator::search::causes::explain::sentences;
 use simulator::search::causes::failing_run::FailingRun;
 use simulator::search::causes::failure::Failure;
@@ -225,45 +223,6 @@ fn after_colon(about: &str) -> String {
 fn is_number(source: &str) -> bool {
     let digits = source.strip_prefix("KIP-").or_else(|| source.strip_prefix("KAFKA-"));
     digits.is_some_and(|digits| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()))
-}
-
-/// Returns the name of a release for use in a scenario file. The latest patch release of a minor version is named by
-/// that version alone, such as `2.8`.
-fn name_of(release: Release) -> String {
-    match Era::parse(&release.line()) {
-        Ok(era) if era.release == release => release.line(),
-        _ => release.to_string(),
-    }
-}
-
-/// Serializes the scenario to JSON, parses that JSON, and validates the result for the Kafka release `release`. Returns
-/// `None` if parsing or validation fails.
-fn ready(scenario: &Scenario, release: Release) -> Option<ValidScenario> {
-    let mut scenario = scenario.clone();
-    if scenario.verdicts.0.is_empty() || scenario.verdicts.0.len() == 1 {
-        scenario.verdicts = Table(vec![(name_of(release), Verdict::default())]);
-    }
-    let parsed = parse(Source::of("shrunk.json", &write(&scenario))).ok()?;
-    validate(parsed, Some(&Era::of(release)), &[]).ok()
-}
-
-/// Runs the scenario in a release and returns the result. Returns `None` if the release cannot run the scenario, or
-/// an `expect` step fails.
-fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> {
-    let ready = ready(scenario, release)?;
-    let era = ready.asked.as_ref().expect("the scenario was validated for a release");
-    let result = run(&ready, era, seed, false).ok()?;
-    result.unmet.is_none().then_some(result.verdict)
-}
-
-/// Returns the result (violated properties and lost records) of running the scenario in each of `releases`.
-pub(super) fn outcomes<C: Executor>(
-    scenario: &Scenario,
-    releases: &[Release],
-    executor: &C,
-) -> Vec<Option<Verdict>> {
-    let seed = scenario.seed.unwrap_or(0);
-    executor.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
 /// Returns the expected results to list in a scenario's `verdicts` section. They cover the failing release, the newest

@@ -1,7 +1,6 @@
 //! Shrinker pass that replaces node names with roles. For example, a step that kills the broker which currently leads a
 //! partition is changed to kill "the leader" of that partition.
 
-use super::Executor;
 use super::bench::Bench;
 use super::waits::best;
 use simulator::scenarios::file::Scenario;
@@ -9,6 +8,7 @@ use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::Fork;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::words::Role;
+use simulator::search::causes::executor::Executor;
 
 /// Tries to replace the node names in a scenario's steps with roles, such as "the leader of orders-0".
 pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {

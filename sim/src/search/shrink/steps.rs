@@ -1,10 +1,10 @@
 //! Shrinker passes for the steps of a scenario. They drop the steps after the failure, then chunks of steps (delta
 //! debugging), then single steps, including those nested in `when` steps. They also simplify the remaining steps.
 
-use super::Executor;
 use super::bench::Bench;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::step::{Machines, Messages, RunUntil, Step, SurvivesWord, When};
+use simulator::search::causes::executor::Executor;
 
 /// Removes the steps at the end of a scenario that are not needed for its failure. A binary search finds how many steps
 /// must be kept. Each attempt resumes from a snapshot of the simulation, so the steps before the snapshot are not run

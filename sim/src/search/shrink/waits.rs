@@ -1,15 +1,13 @@
 //! Shrinker passes for the wait steps of a scenario. They merge waits, shorten them and round their durations. They
 //! also lengthen a wait if the scenario then fails for more seeds.
 
-use super::Executor;
-use super::bench::Bench;
-use super::reduce::{ROBUST, failing};
+use super::bench::{Bench, ROBUST, failing};
 use kafka::time::Micros;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::source::Path;
 use simulator::scenarios::step::{Step, When};
 use simulator::scenarios::words::Span;
-use std::collections::BTreeSet;
+use simulator::search::causes::executor::Executor;
 
 /// The round durations to which the shrinker changes waits, in milliseconds and in ascending order.
 const ROUND: &[i64] =
@@ -22,23 +20,6 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
 /// The number of candidate scenarios that the shrinker tests between two calls of the progress callback. Each candidate
 /// is run with all seeds.
 const AT_ONCE: usize = 4;
-
-/// The default time limit of a `run_until` step.
-const DEFAULT_WAIT_LIMIT: Span = Span(Micros(60_000_000));
-
-/// Replaces each `run_until` step that timed out waiting for its condition with a `run_for` step that waits as long as
-/// that timeout. `unmet` has the JSON paths, in the scenario `original`, of the steps that timed out.
-pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<String>) {
-    let path = Path::default().key("steps");
-    for (index, step) in original.steps.iter().enumerate() {
-        if let (true, Step::RunUntil(until)) = (unmet.contains(&path.index(index).to_string()), step) {
-            let waited = Step::RunFor(until.within.unwrap_or(DEFAULT_WAIT_LIMIT));
-            if let Some(place) = plan.steps.iter().position(|own| own == step) {
-                plan.steps[place] = waited;
-            }
-        }
-    }
-}
 
 /// Shrinker pass that lets a scenario run to its end on a Kafka release that fixes its failure. With the fix, a step
 /// may time out waiting for a condition. The pass tries to replace each such step with a `run_for` step. The new step

@@ -1,8 +1,8 @@
 //! Everything that depends on the processor: registers, machine code, and how its cycle counter is intercepted. The
 //! files for the two processors have the same items.
 //!
-//! Both have machine code that replaces the functions of the vDSO. It reads the words of [`crate::linux::clock_page`], which
-//! lie [`PAGE`] bytes after its beginning.
+//! Both have machine code that replaces the functions of the vDSO. It reads the words of [`crate::linux::clock_page`],
+//! which lie [`PAGE`] bytes after its beginning.
 
 #[cfg(target_arch = "aarch64")]
 mod aarch64;

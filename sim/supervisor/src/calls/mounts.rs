@@ -1,5 +1,5 @@
-//! Hides the mounts of [`crate::files::temporary`]. The kernel refuses to rename or link from one mount to another, and to
-//! remove a mount point. Without those mounts the call could have succeeded, so the supervisor makes it instead.
+//! Hides the mounts of [`crate::files::temporary`]. The kernel refuses to rename or link from one mount to another, and
+//! to remove a mount point. Without those mounts the call could have succeeded, so the supervisor makes it instead.
 //!
 //! Each function takes the error with which the kernel has ended the thread's call, and returns the call's result.
 

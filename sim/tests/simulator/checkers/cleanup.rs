@@ -107,7 +107,7 @@ impl Compacted {
             delete_retention: Micros::ZERO,
             is_indexed: &|_, _| true,
         };
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         let outcome = compaction_keeps_latest::on_cleaning(&cleaning, committed_log, cleanup, &mut context);
         outcome.expect("the log has changed").store(cleanup);
         reports(findings)
@@ -117,7 +117,7 @@ impl Compacted {
     /// `compacted-replicas-agree` reports.
     fn compare(&mut self) -> String {
         let Compacted { small: Small { nodes, history, ledger, force, findings, .. }, cleanup } = self;
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         compacted_replicas_agree::check(
             history.committed_log_mut(partition()),
             cleanup,
@@ -227,7 +227,7 @@ fn retention_may_delete_only_committed_records_that_exceed_a_limit() {
             config: &config,
         };
         let Small { nodes, ledger, force, findings, .. } = &mut Small::new([""; 3], 0, 0);
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         retention_allows::on_deletion(NodeId(1), partition(), &deletion, &mut context);
         assert_reports(&reports(findings), wanted, wanted);
     }

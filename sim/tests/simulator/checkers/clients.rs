@@ -127,7 +127,7 @@ fn a_definitely_failed_record_must_not_be_committed_at_the_end() {
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);
         let Small { nodes, history, ledger, force, findings, .. } = &mut small;
         findings.clear();
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         definite_error::finish(&audit, history, &mut context);
         assert_eq!(small.found().contains(&"definite-error"), broken, "{certain} {high_watermark}");
     }

@@ -69,13 +69,15 @@ fn first_event<'a>(
     force: &'a [bool],
     findings: &'a mut Vec<Finding>,
 ) -> Context<'a> {
-    Context { at: Time::ZERO, event: EventId(1), nodes, ledger, force, findings }
+    Context::new(Time::ZERO, EventId(1), nodes, ledger, force, findings)
 }
 
 impl Wire {
     fn new() -> Wire {
         let Small { nodes, history, .. } = Small::new([""; 3], 0, 0);
-        let mut checks = Checks { on: true, history, ..Checks::default() };
+        let mut checks = Checks::default();
+        checks.on = true;
+        checks.history = history;
         checks.set_record_id(RecordId::Value);
         Wire { checks, nodes, log: Vec::new(), calls: 0 }
     }

@@ -4,8 +4,6 @@ use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::time::Timestamp;
 use simulator::observers::checkers::external::record_id::{RecordId, field_of};
-use std::fmt::Write;
-use std::str::FromStr;
 
 #[test]
 fn an_id_is_read_from_the_named_part_of_a_record() {

@@ -1,6 +1,5 @@
 //! Tests of `simulator::observers::checkers::external::skipped`.
 
-use kafka::collections::SharedSort;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use simulator::observers::checkers::external::skipped::Fetches;
 use std::ops::Range;

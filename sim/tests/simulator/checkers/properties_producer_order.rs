@@ -1,6 +1,5 @@
 //! Tests of `simulator::observers::checkers::properties::producer_order`.
 
-use kafka::collections::Collect;
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Time;

@@ -37,7 +37,7 @@ impl Quorum {
         };
         let Small { nodes, history: _, ledger, force, findings, .. } = &mut self.small;
         findings.clear();
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         one_quorum_leader::on_leading(&leading, &self.seen, &mut context);
         committed_metadata::on_leading(&leading, &self.seen, &mut context);
         quorum_high_watermark::on_leading(&leading, &self.seen, &mut context);

@@ -12,7 +12,7 @@ impl Small {
     fn state(&mut self, change: &StateChange) -> Vec<&'static str> {
         let Small { nodes, history, ledger, force, findings, .. } = self;
         findings.clear();
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         let committed_log = history.committed_log_mut(partition());
         one_active_controller::on_state(change, committed_log, &mut context);
         isr_subset::on_state(committed_log, &[], &mut context);

@@ -193,7 +193,7 @@ fn the_last_stable_offset_of_a_leader_must_not_decrease() {
         small.change(broker, |seen| change = Some(Change { role_changed, ..seen.clone() }));
         let change = change.expect("the closure was called");
         let Small { nodes, history, ledger, force, findings, .. } = &mut small;
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         let mut checker = stable_offset_monotone::StableOffsetMonotone::default();
         for stable in [1, next] {
             checker.on_offset(&change, Offset(stable), history.committed_log_mut(partition()), &mut context);
@@ -217,7 +217,7 @@ fn a_log_must_not_commit_an_aborted_record_even_if_it_is_never_read() {
         small.calls(PRODUCER, TransactionCommand::Abort, true);
         let batch = transactional(&records::build(&[(Timestamp(7), record("m"))]), (7, 0));
         let Small { nodes, ledger, force, findings, .. } = &mut small;
-        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         committed_read::finish(&[(partition(), vec![(batch, decided)])].into(), &mut context);
         assert_eq!(small.found() == ["committed-read"], is_broken, "{decided:?}");
     }

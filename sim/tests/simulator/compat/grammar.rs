@@ -59,9 +59,10 @@ fn a_file_cannot_contain_a_stored_form() {
     let resend: Step = serde_json::from_str(r#"{"resend":"producer-1"}"#).expect("a step");
     assert_eq!((resend.verb(), resend.added()), ("resend", None));
     let text = NEWER.replace("null", r#""\u0000null""#);
-    let parsed = parse(simulator::scenarios::source::Source::of("null.json", &text)).expect("a scenario");
-    let problem =
-        simulator::scenarios::validate::validate(parsed, None, &[]).expect_err("the value is not printable");
+    let folder = tempfile::tempdir().expect("a directory");
+    let file = folder.path().join("null.json");
+    std::fs::write(&file, text).expect("the file is written");
+    let problem = crate::files::read(&file, None, &[]).expect_err("the value is not printable");
     assert!(problem.what.contains("printable"), "{problem}");
 }
 

@@ -4,7 +4,6 @@ use crate::files::parse;
 use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, TopicPartition};
 use simulator::base::nodes::Status;
-use simulator::observers::outages::worst;
 use simulator::scenarios::run::{RunResult, run, run_watched};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;

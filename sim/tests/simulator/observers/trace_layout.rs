@@ -2,7 +2,7 @@
 
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{
-    PAGE, balanced, few, harmless, harmless_page, milliseconds, page, table, wrapped,
+    PAGE, balanced, few, harmless, harmless_page, milliseconds, table, wrapped,
 };
 
 #[test]

@@ -1,6 +1,5 @@
 //! Tests of `simulator::search::causes::attribution`.
 
-use kafka::collections::SharedSort;
 use kafka::era::Era;
 use simulator::scenarios::run::RunResult;
 use simulator::search::causes::attribution::causes_within;

@@ -6,7 +6,7 @@ use kafka::ids::Offset;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
-use simulator::search::causes::evidence::{Evidence, groups, transactions};
+use simulator::search::causes::evidence::Evidence;
 
 fn builtin(name: &str, release: &str) -> Case {
     let era = Era::parse(release).unwrap();

@@ -1,18 +1,14 @@
 //! Tests of `simulator::search::explore::base_cluster`.
 
 use crate::files::parse;
-use kafka::collections::SharedSort;
 use kafka::era::Era;
 use simulator::compat::convert::Convert;
-use simulator::scenarios::cluster::Cluster;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::words::{Setting, Table};
-use simulator::search::explore::base_cluster::{BaseCluster, Own, value};
-use simulator::search::explore::log;
+use simulator::search::explore::base_cluster::{BaseCluster, Own};
 use simulator::search::explore::profile::Profile;
-use simulator::search::explore::settings::{self, broker};
 use simulator::search::explore::trial::Question;
 
 fn given(settings: &[(&str, &str)]) -> Vec<Given> {

@@ -1,6 +1,5 @@
 //! Tests of `simulator::search::explore::draw`.
 
-use rand_core::{RngCore, SeedableRng};
 use simulator::search::explore::draw::{Draws, Purpose, WORDS};
 
 #[test]

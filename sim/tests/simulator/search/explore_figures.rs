@@ -1,9 +1,6 @@
 //! Tests of `simulator::search::explore::figures`.
 
-use kafka::collections::Collect;
-use serde::{Deserialize, Serialize};
 use simulator::search::explore::figures::SearchFigures;
-use simulator::search::explore::progress::trials;
 
 #[test]
 fn the_highest_value_wins_and_then_the_lowest_seed_in_any_order() {

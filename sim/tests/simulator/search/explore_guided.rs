@@ -1,6 +1,7 @@
 //! Tests of the guided search: its runs can be repeated, its memory is bounded, and it finds planted bugs.
 
 use crate::files::parse;
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use simulator::scenarios::file::Scenario;
@@ -19,7 +20,6 @@ use simulator::search::explore::guided::states::{Area, Moment};
 use simulator::search::explore::part::Part;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::{BUDGET, Question};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Returns a question for each profile in an old, a middle and the newest release, where the profile exists.
@@ -81,7 +81,7 @@ fn the_corpus_keeps_a_limited_number_of_runs_and_prefers_rare_states() {
                 edition: Default::default(),
             });
             let states = (new_states * trial..new_states * (trial + 1)).chain([common]);
-            corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<BTreeMap<_, _>>());
+            corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<SortedMap<_, _>>());
         }
         assert!(corpus.has_start(common));
         corpus.evict();

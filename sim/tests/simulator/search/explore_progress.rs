@@ -1,7 +1,6 @@
 //! Tests of `simulator::search::explore::progress`.
 
-use serde::{Deserialize, Serialize};
-use simulator::search::explore::progress::{Progress, trials};
+use simulator::search::explore::progress::Progress;
 
 #[test]
 fn a_search_without_trials_is_not_said_to_reach_new_states() {

@@ -1,7 +1,6 @@
 //! Tests of `simulator::search::explore::transforms`.
 
 use kafka::era::Era;
-use simulator::scenarios::cluster::Cluster;
 use simulator::scenarios::step::Step;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;

@@ -3,7 +3,7 @@
 use kafka::time::Micros;
 use simulator::scenarios::run::{RunResult, run_measured};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::simulation::figures::{Figures, records};
+use simulator::simulation::figures::Figures;
 
 /// A test helper that runs scenario steps on a cluster of three Kafka 3.9 brokers. One partition is replicated on
 /// all three brokers, and its leader is not the controller.

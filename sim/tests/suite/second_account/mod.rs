@@ -56,7 +56,7 @@ struct Said {
 impl Said {
     fn of(ready: &Ready, result: &RunResult) -> Said {
         Said {
-            summary: simulator::scenarios::report::summary(result).join("\n"),
+            summary: trial::internal::summary(result).join("\n"),
             last_line: report::in_full(result),
             json: report::json(ready, result, None),
             page: result.world.moments.is_some().then(|| trace::trace(&ViewModel::of_run(ready, result))),

@@ -1,6 +1,6 @@
 //! The disk of one simulated machine: real file contents, a page cache, and the faults that can affect them.
 //!
-//! The submodule [`file`] stores a file's bytes, and `tree` stores the file and directory names. Both track what is
+//! The submodule [`mod@file`] stores a file's bytes, and `tree` stores the file and directory names. Both track what is
 //! durable. This module provides the disk interface for nodes, and fault injection for the simulation kernel. Cloning a
 //! disk is cheap, because the clone shares all data with the original. A later write copies only the last few appends
 //! of the file.

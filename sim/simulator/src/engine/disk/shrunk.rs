@@ -30,7 +30,7 @@ pub struct Shrunk {
 /// A cache entry that lets replicas with the same data share one compressed chunk of a file. The cache key is the
 /// memory address of the uncompressed data. The entry keeps that data alive, so that the address cannot be reused for
 /// other data.
-struct Recent {
+pub struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,
 }

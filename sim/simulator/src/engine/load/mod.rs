@@ -7,13 +7,13 @@
 //! ```
 //!
 //! The simulated broker handles one input (a request, a response or a timer) at a time, atomically. The code calls this
-//! a step. A [`BrokerMachine`] models the threads between the network and the broker. Its queues and timers decide when the
-//! broker handles each input and when each response is sent. The threads share the cores, the disk and the network
+//! a step. A [`BrokerMachine`] models the threads between the network and the broker. Its queues and timers decide when
+//! the broker handles each input and when each response is sent. The threads share the cores, the disk and the network
 //! interface ([`resource`]).
 //!
-//! The simulator's event loop calls a [`BrokerMachine`] in three ways. It passes arriving inputs to [`BrokerMachine::offer`]. It
-//! calls [`BrokerMachine::after_step`] after the broker has handled an input. At the time [`BrokerMachine::due`], it performs the
-//! result of [`BrokerMachine::next_action`].
+//! The simulator's event loop calls a [`BrokerMachine`] in three ways. It passes arriving inputs to
+//! [`BrokerMachine::offer`]. It calls [`BrokerMachine::after_step`] after the broker has handled an input. At the time
+//! [`BrokerMachine::due`], it performs the result of [`BrokerMachine::next_action`].
 //!
 //! Left out: races between threads, garbage collection, several listeners, a separate disk for each log directory,
 //! limits on background threads and on the threads of a KRaft controller, and the bandwidth of outgoing requests. A

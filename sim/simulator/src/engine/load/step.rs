@@ -34,8 +34,8 @@ pub(crate) struct Step<'a> {
     pub event: EventId,
     /// The broker after it has handled the input.
     pub broker: &'a mut Broker,
-    /// The actions that the broker asks for, such as sending a response. [`BrokerMachine::after_step`] removes those that must
-    /// happen later.
+    /// The actions that the broker asks for, such as sending a response. [`BrokerMachine::after_step`] removes those
+    /// that must happen later.
     pub effects: &'a mut Vec<Effect>,
     pub accesses: Vec<Access>,
     /// The partitions whose replicas changed.

@@ -173,6 +173,8 @@ impl Connection {
 /// reused.
 #[derive(Clone, Default)]
 pub struct Connections {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub slots: Vec<Slot>,
     free: Vec<u16>,
 }

@@ -100,6 +100,9 @@ impl MessageRules {
     }
 
     /// Returns whether a rule has found a message, even if it was removed since.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn has_applied(&self, id: MessageRuleId) -> bool {
         self.taken(id) > 0 || self.applied.contains(&id)
     }

@@ -63,6 +63,9 @@ pub struct Audit {
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
     /// The transactional batches in the leaders' logs, each with the outcome of its transaction.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub written: Written,
     /// The records that retention or DeleteRecords deleted before a consumer or consumer group had read them.
     pub deleted_unread: Vec<DeletedUnread>,

@@ -192,6 +192,9 @@ pub(super) struct Exchanges {
 
 impl Checks {
     /// Called just before a server handles a request.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn on_request(
         &mut self,
@@ -231,6 +234,9 @@ impl Checks {
     }
 
     /// Called when a server sends a response, before any injected fault changes it.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn on_response(&mut self, event: EventId, exchange: Exchange, response: &Response, nodes: &Nodes) {
         if !self.on {

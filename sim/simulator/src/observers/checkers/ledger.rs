@@ -13,6 +13,7 @@ mod names;
 
 pub(super) use external::{Acknowledged, FIRST_EXTERNAL};
 pub(super) use names::Names;
+pub use names::acks_name;
 
 use super::memory::committed_log::holding;
 use super::memory::history::History;
@@ -197,6 +198,9 @@ pub struct Ledger {
     pub transactions: Transactions,
     /// Whether the scenario explicitly enables the property `exactly-once-append`. If so, the property is checked for
     /// every producer, not only for idempotent ones.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub once_for_all: bool,
 }
 
@@ -214,6 +218,8 @@ struct ProducerTerms {
 }
 
 impl Ledger {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Ledger {
         let order_asked = in_force.iter().any(|name| name == super::properties::producer_order::INFO.name);
         let terms = spec.nodes.iter().enumerate().filter_map(|(index, node)| match &node.kind {
@@ -244,6 +250,8 @@ impl Ledger {
         Ledger { producers, transactions, once_for_all, ..Ledger::default() }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_handed(&mut self, producer: NodeId, handed: &Handed, at: Time) {
         self.enter(producer, handed, 1, at);
     }
@@ -298,6 +306,8 @@ impl Ledger {
         }
     }
 
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, at: Time, history: &History) {
         match delivery {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
@@ -513,6 +523,9 @@ impl Ledger {
     }
 
     /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
@@ -679,14 +692,5 @@ impl Ledger {
         let (offset, crc, send) =
             known.get(known.partition_point(|(offset, crc, _)| (*offset, *crc) < key))?;
         if (*offset, *crc) == key { self.get(*send) } else { None }
-    }
-}
-
-/// Returns the value of the `acks` setting as it is written in a configuration.
-pub fn acks_name(acks: Acks) -> &'static str {
-    match acks {
-        Acks::None => "0",
-        Acks::Leader => "1",
-        Acks::All => "all",
     }
 }

@@ -50,6 +50,9 @@ impl OwedResponse {
 
 impl Checks {
     /// Called with the effects of a step, before a slow machine delays them or a closed connection discards them.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn on_effects(&mut self, node: NodeId, effects: &[Effect]) {
         self.owed_responses.retain(|OwedResponse { exchange, .. }| {
@@ -60,6 +63,9 @@ impl Checks {
     }
 
     /// Reports the requests that a node has not answered in its last step, although they have nothing to wait for.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[inline]
     pub fn check_owed_responses(&mut self, node: NodeId, event: EventId, nodes: &Nodes) {
         if self.owed_responses.iter().all(|owed| owed.exchange.server != node) {

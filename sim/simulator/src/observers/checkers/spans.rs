@@ -15,6 +15,10 @@ impl<T: Copy + Ord + Sub<Output = i64>> Spans<T> {
         self.spans.iter().map(|(from, to)| (*to - *from) as u64).sum()
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.spans.is_empty()
+    }
+
     pub fn ranges(&self) -> &[(T, T)] {
         &self.spans
     }

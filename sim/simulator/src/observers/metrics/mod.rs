@@ -340,6 +340,8 @@ pub struct Metrics {
     brokers: Vec<NodeId>,
     /// The totals for all clients over the whole scenario.
     pub story: Story,
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub isr_changes: IsrChanges,
     /// The load over the whole run of each broker whose hardware `machines` limits.
     machines: SortedMap<NodeId, load::Totals>,

@@ -15,6 +15,9 @@ const RESERVED: [&str; 8] =
 
 impl ClientKind {
     /// Returns the kind of a client in `cluster.clients`, or `None` if the entry is invalid.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn of_client(name: &str, spec: &ClientSpec) -> Option<ClientKind> {
         kind_of_client(name, spec).ok()
     }

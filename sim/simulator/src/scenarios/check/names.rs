@@ -252,6 +252,9 @@ impl Names {
 
     /// Returns a topic of `cluster.topics` with its defaults. An internal topic takes them from the broker settings for
     /// it. Without those it has three replicas, as in Kafka, but never more than there are brokers.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn declared_topic(&self, name: &str, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if let Some((partitions, factor)) =

@@ -184,7 +184,7 @@ impl Aborter {
 }
 
 fn send(producer: NodeId, topic: Topic, record: ProducerRecord, run: &mut Runner<'_>) {
-    let (send, partition) = (run.sends.next(), TopicPartition::any_of(topic.name()));
+    let (send, partition) = (run.sends.next_id(), TopicPartition::any_of(topic.name()));
     run.world
         .submit(producer, NodeCommand::Produce { send, partition, records: vec![record], timestamp: None });
 }

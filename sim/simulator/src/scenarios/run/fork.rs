@@ -195,6 +195,9 @@ impl Fork {
     /// - If one has a condition on consumed records or on a transactional call's result, the other must have one too.
     ///
     /// The last two points matter because a run tracks the state for those conditions only if its scenario uses them.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -210,6 +213,9 @@ impl Fork {
     }
 
     /// Returns whether a scenario's `condition` is true of the simulation state saved in this snapshot.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)

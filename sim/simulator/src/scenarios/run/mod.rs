@@ -187,7 +187,7 @@ impl<'a> Runner<'a> {
         era: &'a Era,
         seed: u64,
         record: bool,
-        plan: &plan::Plan,
+        plan: &plan::ClusterPlan,
     ) -> Runner<'a> {
         let options = RunOptions { seed, record, check: true };
         let mut world = World::new(&plan.spec, &options);

@@ -37,7 +37,7 @@ const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
 /// The specification of a simulated cluster, and the id of the node that runs admin commands.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct ClusterPlan {
     /// The nodes, network and disks of the simulated cluster.
     pub spec: WorldSpec,
     /// The node that runs admin commands.
@@ -53,7 +53,7 @@ pub(in crate::scenarios) fn formatted_features(scenario: &Scenario) -> features:
 }
 
 /// Builds the specification of a scenario's simulated cluster for the given Kafka release (`era`).
-pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
+pub fn plan(ready: &ValidScenario, era: &Era) -> ClusterPlan {
     const CHECKED: &str = "the scenario's settings are valid, because they were checked before the run";
     let scenario = ready.scenario();
     let node = |name: &str, kind: NodeKind, starts_at: Time| NodeSpec {
@@ -129,5 +129,5 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
         features: formatted_features(scenario),
         initial_controllers: initial.filter_map(|name| Controllers::id(name)).map(BrokerId).collect(),
     };
-    Plan { spec, operator }
+    ClusterPlan { spec, operator }
 }

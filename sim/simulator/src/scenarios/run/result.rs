@@ -173,7 +173,7 @@ impl From<Box<Aborted>> for Problem {
     }
 }
 
-/// Returns what [`compared_by`] returns, for a run whose [`Experience`] is already computed.
+/// Returns the figures by which runs are compared, for a run whose [`Experience`] is already computed.
 pub fn numbers(result: &RunResult, experience: &Experience) -> Vec<(&'static str, u64)> {
     let (duplicates, disorder) = duplicates_and_disorder(&result.world.checks);
     let mut numbers = result.figures.numbers();

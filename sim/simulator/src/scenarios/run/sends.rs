@@ -121,7 +121,7 @@ impl Sends {
         match payload {
             Payload::Filler(count @ 2.., size) if !to.is_known() => {
                 *self.fillers.entry(by).or_default() += count;
-                let first = self.next();
+                let first = self.next_id();
                 self.sent += count - 1;
                 vec![NodeCommand::ProduceEach {
                     first,
@@ -193,7 +193,7 @@ impl Sends {
     }
 
     fn send(&mut self, named: Named) -> NodeCommand {
-        let send = self.next();
+        let send = self.next_id();
         let records = named.records.clone();
         self.by_name.extend(named.values.iter().map(|value| (value.clone(), send)));
         let (partition, timestamp) = (named.partition, named.timestamp);
@@ -205,7 +205,7 @@ impl Sends {
     /// of records and the size of each value in bytes.
     fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> NodeCommand {
         NodeCommand::Produce {
-            send: self.next(),
+            send: self.next_id(),
             partition,
             records: self.nameless(load, key),
             timestamp: None,
@@ -238,7 +238,7 @@ impl Sends {
     }
 
     /// Returns the id for a new send.
-    pub fn next(&mut self) -> SendId {
+    pub fn next_id(&mut self) -> SendId {
         self.sent += 1;
         SendId(self.sent)
     }

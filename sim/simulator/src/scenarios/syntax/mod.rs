@@ -1,7 +1,7 @@
 //! How the types of the grammar are written in JSON, and where in a file each value is.
 //!
-//! The code that deserializes is generic, and nothing here calls it for a whole scenario. So it is compiled in the package
-//! `trial`, which has the parser.
+//! The code that deserializes is generic, and nothing here calls it for a whole scenario. So it is compiled in the
+//! package `trial`, which has the parser.
 //!
 //! - [`source`] reads a file and enforces size limits. [`parsed`] is a scenario with its source.
 //! - [`json`] reads any type of the file format.

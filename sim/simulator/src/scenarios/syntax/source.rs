@@ -345,6 +345,9 @@ impl Positions {
     }
 
     /// Returns the byte range in the file of the JSON value at `path`, or `None` if there is no such value.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn exactly(&self, path: &Path) -> Option<Range<usize>> {
         let mut spot = &self.0;
         for segment in path.segments() {
@@ -355,6 +358,9 @@ impl Positions {
 
     /// Returns the position in the file of the outermost JSON value, together with the positions of all values nested
     /// in it.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn root(&self) -> &ValueSpan {
         &self.0
     }

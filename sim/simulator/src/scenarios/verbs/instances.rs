@@ -3,6 +3,7 @@
 use super::requests::{Filter, of_clients};
 use super::{Step, Verb, verb};
 use crate::base::part_name::PartName;
+use crate::base::programs::instance::{InstanceFault, InstanceId, MOST_INSTANCES, RESTART_DELAY};
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::{Problem, list};
@@ -10,7 +11,6 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Span;
-use crate::simulation::instances::{InstanceFault, InstanceId, MOST_INSTANCES, RESTART_DELAY};
 use crate::simulation::request_faults::Action;
 use kafka::time::Micros;
 use schemars::JsonSchema;

@@ -251,6 +251,9 @@ impl Verb<Delay> for verb::Delay {
 
 impl Step {
     /// If a `release` step can end this step, returns the step's `as` key.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn rule_name(&self) -> Option<&Option<String>> {
         match self {
             Step::Hold(messages) | Step::Drop(messages) => Some(&messages.name),

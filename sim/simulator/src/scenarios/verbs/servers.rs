@@ -3,14 +3,14 @@
 use super::instances::check_span;
 use super::{Step, Verb, verb};
 use crate::base::part_name::PartName;
+use crate::base::programs::instance::{InstanceFault, RESTART_DELAY};
+use crate::base::programs::system::{Direction, ExchangeFault, Hit, Outage, Stage};
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Span;
-use crate::simulation::instances::{InstanceFault, RESTART_DELAY};
-use crate::simulation::system::{Direction, ExchangeFault, Hit, Outage, Stage};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

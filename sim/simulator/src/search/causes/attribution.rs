@@ -15,7 +15,7 @@ use super::failure::BUDGET;
 use super::failure::strongest_first;
 use super::fixing_changes::{Cause, FixingChanges};
 use super::scope::Scope;
-use super::search::{Judge, Search};
+use super::search::{CauseSearch, Judge};
 use crate::observers::checkers::Violation;
 use kafka::collections::SharedSort;
 use std::fmt;
@@ -88,7 +88,7 @@ pub fn causes_within(
             continue;
         }
         searches += 1;
-        let search = Search::of_trial(&base, &left, judge);
+        let search = CauseSearch::of_trial(&base, &left, judge);
         search.events_left.set(*events_left);
         let fix = (searches <= ROUNDS).then(|| search.fix()).flatten();
         *events_left = search.events_left.replace(u64::MAX);

@@ -36,6 +36,9 @@ impl Change {
     }
 
     /// Returns a sentence that describes which behaviour of Kafka changes in the later release.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn question(&self) -> &'static str {
         info(self.rule).about.trim()
     }

@@ -23,7 +23,7 @@ use super::case::Case;
 use super::change::has_quorum;
 use super::evidence::Evidence;
 use super::fixing_changes::FixingChanges;
-use super::search::Search;
+use super::search::CauseSearch;
 use crate::base::spec::NetworkSpec;
 use crate::scenarios::run::{Fork, Going, Keep};
 use crate::scenarios::words::Span;
@@ -134,7 +134,7 @@ struct Pair<'a> {
 const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
-impl Search<'_> {
+impl CauseSearch<'_> {
     /// Returns the times of the events that the failing run and the run with a candidate fix have in common. Runs
     /// `fixed`, the test case with the fix, until an event occurs at a different time than in the failing run.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
@@ -173,7 +173,7 @@ impl Search<'_> {
     }
 
     /// Reruns the failing test case and `fixed` in pairs, until the counts of their failures confirm or refute the fix.
-    /// `common` is the result of [`Search::common_schedule`].
+    /// `common` is the result of [`CauseSearch::common_schedule`].
     fn compare(
         &self,
         fixed: &Case,

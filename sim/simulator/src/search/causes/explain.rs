@@ -18,6 +18,9 @@ pub const NO_CAUSE: &str = "no cause was found: this may be a bug in Trial";
 
 impl Known {
     /// Returns the link to the section of Trial's manual that describes this known Kafka bug.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn link(&self) -> String {
         format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
     }

@@ -107,6 +107,9 @@ impl Failure {
     ///
     /// # Errors
     /// If the run does not have the failure in `asked`, or has none.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn chosen(result: &RunResult, asked: Option<&Failure>) -> Result<Failure, Problem> {
         let all = Failure::all(result);
         match asked {

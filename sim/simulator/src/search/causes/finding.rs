@@ -14,7 +14,7 @@ use super::rerun::{RerunOutcome, Reruns};
 use super::scenario_causes::adjustment::{Adjustment, adjusted};
 use super::scenario_causes::fallback::Fallback;
 use super::scenario_causes::{Remedy, ScenarioCause, by_design};
-use super::search::Search;
+use super::search::CauseSearch;
 use super::slice::{Part, SliceEvent, is_routine, of_entry};
 use crate::observers::trace::Zoom;
 use crate::scenarios::run::RunResult;
@@ -191,7 +191,7 @@ fn search_for(finding: &mut Finding, run: &FailingRun<'_>, reruns: Reruns<'_>) {
         return;
     }
     let names = [failure.name()];
-    let search = Search::new(run.case, &names, &names_of, reruns.budget).within(of_search.limit);
+    let search = CauseSearch::new(run.case, &names, &names_of, reruns.budget).within(of_search.limit);
     let fallback = Fallback { run, failure: &failure, reruns: of_search, search: &search };
     // The search in Kafka knows only the cluster's release, and would blame something else for an older node's bug.
     if let Some(cause) = fallback.by_older_nodes() {

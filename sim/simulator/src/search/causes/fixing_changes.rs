@@ -91,6 +91,9 @@ impl FixingChanges {
 
     /// Returns the test case with this fix applied. Returns `None` if the fix prevents a known Kafka bug that cannot
     /// occur in this test case.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn applied_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
@@ -104,6 +107,9 @@ impl FixingChanges {
     }
 
     /// Returns the release that the fix upgrades to, if none of its rules explains why that helps.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn unidentified_release(&self) -> Option<Release> {
         self.release.filter(|_| self.rules.is_empty())
     }

@@ -46,6 +46,9 @@ pub struct Known {
     /// The component of Kafka that has the bug.
     pub(super) subject: Subject,
     /// The properties that the flaw usually violates. A failure of one of them is tested for this flaw first.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub violates: &'static [&'static str],
     /// The evidence that a failing run must contain before this Kafka bug is reported as the cause.
     pub(super) evidence: Evidence,
@@ -104,6 +107,9 @@ impl Known {
     }
 
     /// Returns whether a failing run has the evidence that is required to report this bug as its cause.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn is_shown_by(&self, case: &Case, violation: Option<&Violation>, budget: Budget) -> bool {
         self.evidence_in(case, violation, budget).is_some()
     }

@@ -1,9 +1,9 @@
 //! Checks whether a randomly generated scenario fails only because of known, unfixed Kafka bugs ([`super::known`]).
 //! Trial's own randomized tests report a failure of that kind, but still pass.
 //!
-//! Finding the causes of a failure ([`super::attribution`]) takes many reruns. As a shortcut, the scenario is first rerun
-//! once with the behaviour of the newest Kafka release. If that rerun passes, the failure is not due only to unfixed
-//! bugs, and the randomized test fails without further analysis.
+//! Finding the causes of a failure ([`super::attribution`]) takes many reruns. As a shortcut, the scenario is first
+//! rerun once with the behaviour of the newest Kafka release. If that rerun passes, the failure is not due only to
+//! unfixed bugs, and the randomized test fails without further analysis.
 
 use super::attribution::{Attribution, causes};
 use super::case::Case;

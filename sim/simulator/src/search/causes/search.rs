@@ -14,7 +14,7 @@
 //! 4. A property that is checked throughout the run is violated either soon after the injected faults or not at all. A
 //!    rerun is therefore stopped if it has no violation by the time of the original failure plus `AFTERMATH`. This
 //!    skips the idle time at the end, which is most of a run.
-//! 5. The analysis of a trial takes two more shortcuts ([`Search::of_trial`]).
+//! 5. The analysis of a trial takes two more shortcuts ([`CauseSearch::of_trial`]).
 
 use super::case::{Case, cleans_up};
 use super::change::{Change, has_quorum, later, later_minor, later_releases, up_to_date};
@@ -65,7 +65,7 @@ pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
 /// The state of the search for the reason why a scenario run fails. If the run fails in several ways, the search is for
 /// the most severe failure.
-pub struct Search<'a> {
+pub struct CauseSearch<'a> {
     pub(super) base: &'a Case,
     pub(super) left: &'a [&'static str],
     judge: Judge<'a>,
@@ -103,29 +103,34 @@ pub struct Search<'a> {
     ends_early: bool,
 }
 
-impl<'a> Search<'a> {
+impl<'a> CauseSearch<'a> {
     /// Prepares the search for the cause of one failure of the test case `base`.
     ///
     /// `left` names the failures that have no known cause yet. The search is for the first of them. `budget` holds the
     /// resource limits for each rerun.
-    pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
-        Search::prepare(base, left, judge, budget, false)
+    pub fn new(
+        base: &'a Case,
+        left: &'a [&'static str],
+        judge: Judge<'a>,
+        budget: Budget,
+    ) -> CauseSearch<'a> {
+        CauseSearch::prepare(base, left, judge, budget, false)
     }
 
     /// Prepares the search for the cause of a trial's failure, with as few reruns as possible. A cause that the run
     /// shows is not tested under other timing, and reruns end once they have recovered.
-    pub(super) fn of_trial(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>) -> Search<'a> {
-        let search = Search::prepare(base, left, judge, BUDGET, !cleans_up(&base.plan));
+    pub(super) fn of_trial(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>) -> CauseSearch<'a> {
+        let search = CauseSearch::prepare(base, left, judge, BUDGET, !cleans_up(&base.plan));
         // A failure that appears only after the cluster has recovered needs whole reruns.
         let is_late =
             search.ends_early && search.violation.is_none() && PROPERTIES.iter().any(|it| it.name == left[0]);
-        let search = if is_late { Search::new(base, left, judge, BUDGET) } else { search };
-        Search { trusts_recognition: true, ..search }
+        let search = if is_late { CauseSearch::new(base, left, judge, BUDGET) } else { search };
+        CauseSearch { trusts_recognition: true, ..search }
     }
 
     /// Returns the search with a limit on its processor time.
-    pub(super) fn within(self, limit: Limit<'a>) -> Search<'a> {
-        Search { limit, ..self }
+    pub(super) fn within(self, limit: Limit<'a>) -> CauseSearch<'a> {
+        CauseSearch { limit, ..self }
     }
 
     fn prepare(
@@ -134,7 +139,7 @@ impl<'a> Search<'a> {
         judge: Judge<'a>,
         budget: Budget,
         ends_early: bool,
-    ) -> Search<'a> {
+    ) -> CauseSearch<'a> {
         let is_it = |violation: &&Violation| violation.property == left[0];
         let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
         let mut onlooker = |world: &World| {
@@ -150,7 +155,7 @@ impl<'a> Search<'a> {
         let gone =
             base.go(Going { budget, ..Going::default() }, &mut onlooker, ends_early.then_some(&passes));
         let violation = gone.and_then(|gone| gone.result.violations.iter().find(is_it).cloned());
-        Search {
+        CauseSearch {
             base,
             left,
             judge,
@@ -317,12 +322,12 @@ impl<'a> Search<'a> {
     /// Confirms a fix for a bug that the failing run shows in the partition of its violation. Under other timing, a
     /// second bug may violate the same property in another partition, which is no reason to reject the fix.
     fn is_confirmed_in_partition(&self, fix: &FixingChanges) -> bool {
-        let search = Search {
+        let search = CauseSearch {
             only_partition: self.violation.as_ref().map(|violation| violation.partition),
             events_left: self.events_left.clone(),
             trusts_recognition: self.trusts_recognition,
             limit: self.limit,
-            ..Search::prepare(self.base, self.left, self.judge, self.budget, self.ends_early)
+            ..CauseSearch::prepare(self.base, self.left, self.judge, self.budget, self.ends_early)
         };
         let is_confirmed = search.is_confirmed(fix);
         self.events_left.set(search.events_left.get());
@@ -331,7 +336,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether the failure is gone with the rules of the newest release, or without one of the known flaws that
-    /// usually cause it. This takes a few reruns, whereas [`Search::fix`] may take hundreds to find nothing.
+    /// usually cause it. This takes a few reruns, whereas [`CauseSearch::fix`] may take hundreds to find nothing.
     pub(super) fn has_likely_fix(&self) -> bool {
         let newest = up_to_date(self.base, &later(self.base));
         let usual = KNOWN.iter().filter(|known| known.violates.contains(&self.left[0]));
@@ -339,7 +344,8 @@ impl<'a> Search<'a> {
         !newest.is_empty() && self.holds(&FixingChanges::rules(&newest)) || fixes.any(|fix| self.holds(&fix))
     }
 
-    /// Finds one change of a later release with which no rerun fails. [`Search::fix`] may prefer a known flaw to it.
+    /// Finds one change of a later release with which no rerun fails. [`CauseSearch::fix`] may prefer a known flaw to
+    /// it.
     pub(super) fn released_fix(&self) -> Option<Change> {
         let mut changes = up_to_date(self.base, &later(self.base));
         changes.retain(|change| Scope::of(self.left[0]).depends_on(change.subject()));

@@ -8,7 +8,7 @@
 //! 2. the append of the record, and the acknowledgement that guaranteed its durability;
 //! 3. the messages, commands and timers that caused these events, directly or indirectly. Only events that are printed
 //!    at the default level of detail (`story`) are included;
-//! 4. the injected faults and operator actions without which the run does not fail ([`trial::search::why::variations`]);
+//! 4. the injected faults and operator actions without which the run does not fail;
 //! 5. the last state changes of the affected partition, KRaft quorum, consumer group or transaction (`related`);
 //! 6. for a transactional record, its append and the transaction markers before and after it;
 //! 7. the event that decided the failure ([`super::deciding_event`]).
@@ -116,7 +116,7 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
 }
 
 impl FailingRun<'_> {
-    /// Finds the events that led to a failure of this run, as [`slice`] does.
+    /// Finds the events that led to a failure of this run, as [`fn@slice`] does.
     pub fn slice(&self, failure: &Failure, needed: &BTreeSet<usize>) -> Slice {
         let result = self.result();
         let report = match failure.first_violation(result) {

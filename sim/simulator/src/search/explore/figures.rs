@@ -17,15 +17,15 @@ use std::path::Path;
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct SearchFigures {
     /// The label of each figure, its highest value, and the lowest seed with that value.
-    figures: Vec<(String, u64, u64)>,
+    pub figures: Vec<(String, u64, u64)>,
     /// For each group that never formed in some trials, the number of those trials and their lowest seed.
-    never_formed: BTreeMap<String, (u64, u64)>,
+    pub never_formed: BTreeMap<String, (u64, u64)>,
     /// The progress of a guided search. `None` in a blind search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
     /// The files of the failures that a guided search has saved without finding their causes, and what each violates.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    not_analysed: BTreeMap<String, Vec<String>>,
+    pub not_analysed: BTreeMap<String, Vec<String>>,
 }
 
 impl SearchFigures {

@@ -2,8 +2,8 @@
 
 use super::run::{ALL, AT_LEAST_AS, AT_LEAST_ONCE, EXACTLY_ONCE, IN_ORDER, Run, SAME};
 use crate::harness::history::{Removal, State};
-use simulator::simulation::incidents::What;
-use simulator::simulation::instances::Exit;
+use simulator::base::programs::incident::What;
+use simulator::base::programs::instance::Exit;
 
 fn copiers() -> Vec<(&'static str, Run, u64)> {
     vec![

@@ -7,8 +7,8 @@ use crate::harness::history::conduct::{Trouble, Work};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::error::ErrorCode;
 use kafka::time::Micros;
-use simulator::simulation::incidents::What;
-use simulator::simulation::instances::{Exit, InstanceId};
+use simulator::base::programs::incident::What;
+use simulator::base::programs::instance::{Exit, InstanceId};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;

@@ -13,10 +13,10 @@ use bytes::Bytes;
 use kafka::era::Era;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::incident::{Incident, What};
+use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::simulation::incidents::{Incident, What};
-use simulator::simulation::instances::InstanceId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -4,11 +4,11 @@ use super::run::{ALL, AT_LEAST_ONCE, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Entry, Lane, Log, Position, State};
+use simulator::base::programs::incident::What;
+use simulator::base::programs::instance::Exit;
+use simulator::base::programs::system::{Caller, Direction, ExchangeFault};
 use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::scenarios::verbs::outline::{FeedOutline, Outline};
-use simulator::simulation::incidents::What;
-use simulator::simulation::instances::Exit;
-use simulator::simulation::system::{Caller, Direction, ExchangeFault};
 use std::sync::Arc;
 
 fn posts() -> Dataset {

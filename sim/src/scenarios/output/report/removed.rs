@@ -1,6 +1,5 @@
 //! Formats the parts of a run's summary that describe records removed by retention or compaction.
 
-use super::MOST_NAMED;
 use kafka::collections::Collect;
 use serde_json::{Value, json};
 use simulator::observers::checkers::audit::{Audit, DeletedUnread, RemovalCause};
@@ -119,3 +118,6 @@ pub(super) fn add_json(audit: &Audit, object: &mut Value) {
     object["deleted_unread"] = unread.collect();
     object["missed_tombstones"] = tombstones.collect();
 }
+
+/// The maximum number of records that are listed for each kind of anomaly that clients can observe, such as duplicates.
+pub(super) const MOST_NAMED: usize = 6;

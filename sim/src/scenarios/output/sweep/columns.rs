@@ -1,7 +1,7 @@
 //! The columns of the table that compares runs with different settings (a sweep). This module defines the statistic in
 //! each column, and the condition under which the column is shown.
 
-use super::Measured;
+use super::measured::Measured;
 use kafka::time::Micros;
 use serde_json::Value as Json;
 use simulator::observers::metrics::Value;

@@ -1,15 +1,15 @@
 //! Runs one scenario with every combination of the given setting values (a sweep), and prints a table that compares the
 //! runs.
 //!
-//! The values override the settings in the scenario file ([`simulator::scenarios::given`]), so the file's expected results
-//! do not apply. A run continues after a failed `expect` step. The failure is reported in the `as expected` column and
-//! below the table.
+//! The values override the settings in the scenario file ([`simulator::scenarios::given`]), so the file's expected
+//! results do not apply. A run continues after a failed `expect` step. The failure is reported in the `as expected`
+//! column and below the table.
 //!
-//! The first columns show the effects on clients ([`simulator::simulation::figures`]): lost, failed and unanswered records,
-//! the longest wait for a send to complete, and the time without a leader. Without these columns, a setting that blocks
-//! all writes would look safe, because it loses no records. Other statistics get a column only if they differ between
-//! rows. Occasional problems (duplicates, partitions that a consumer group did not read) get a column if any run has
-//! them. If `machines` limits the brokers' hardware, the table also shows the busiest broker's load and ISR
+//! The first columns show the effects on clients ([`simulator::simulation::figures`]): lost, failed and unanswered
+//! records, the longest wait for a send to complete, and the time without a leader. Without these columns, a setting
+//! that blocks all writes would look safe, because it loses no records. Other statistics get a column only if they
+//! differ between rows. Occasional problems (duplicates, partitions that a consumer group did not read) get a column if
+//! any run has them. If `machines` limits the brokers' hardware, the table also shows the busiest broker's load and ISR
 //! changes.
 //!
 //! If many seeds are run, each combination has up to three rows: the median, maximum and minimum of every statistic
@@ -17,6 +17,7 @@
 //! record that is neither acknowledged nor failed counts as not written.
 
 mod columns;
+mod measured;
 mod sheet;
 mod spread;
 
@@ -25,19 +26,15 @@ pub use spread::{Sample, Spread, example, text as text_of_seeds};
 #[cfg(feature = "cli")]
 pub use spread::{each_run, sheet_of_seeds};
 
-use crate::scenarios::output::report::{judged, left_the_file};
+use super::sweep::measured::{Measured, left, names};
+use crate::scenarios::output::report::judged;
 use columns::{COLUMNS, Visibility};
 use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use sheet::Line;
-use simulator::observers::checkers::client_side::duplicates_and_disorder;
-use simulator::observers::metrics::load::Totals;
-use simulator::observers::metrics::{IsrChanges, Story};
-use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{Aborted, RunResult, Unmet};
-use simulator::simulation::figures::{Experience, Figures};
 use std::collections::BTreeSet;
 
 /// The maximum number of combinations of setting values with which one command runs a scenario. A request for more
@@ -98,49 +95,6 @@ pub struct Row {
     verdict: String,
     /// The statistics that the table comparing settings shows for this run, or `None` if the run was aborted.
     came: Option<Measured>,
-}
-
-/// The statistics of one completed simulation run, from which the table that compares settings is filled.
-struct Measured {
-    story: Story,
-    lasted: Micros,
-    figures: Figures,
-    experience: Experience,
-    /// The number of duplicate records and the number of out-of-order records that clients could observe in the run.
-    noticed: (u64, u64),
-    /// The name and load of the broker whose request handlers were least idle, if the scenario has `machines`.
-    busiest: Option<(String, Totals)>,
-    isr_changes: IsrChanges,
-    missed: Vec<Unmet>,
-    json: Json,
-}
-
-impl Measured {
-    fn of(result: &RunResult, json: Json) -> Measured {
-        let story = result.world.metrics.story.clone();
-        let busiest = result.world.metrics.busiest_broker();
-        Measured {
-            lasted: result.ended.since(story.began),
-            figures: result.figures.clone(),
-            experience: result.experience(),
-            missed: left_the_file(result).cloned().collect(),
-            noticed: duplicates_and_disorder(&result.world.checks),
-            busiest: busiest.map(|(node, totals)| (result.world.nodes.name(node).to_owned(), totals.clone())),
-            isr_changes: result.world.metrics.isr_changes,
-            json,
-            story,
-        }
-    }
-
-    /// Returns the run's verdict, preceded by the groups and consumers that are stuck.
-    fn after_stalls(&self, verdict: String) -> String {
-        [self.experience.stuck_readers(), vec![verdict]].concat().join("; ")
-    }
-
-    /// Returns the load of the busiest broker, or `None` if no entry of `machines` limited a broker's hardware.
-    fn load(&self) -> Option<&Totals> {
-        self.busiest.as_ref().map(|(_, totals)| totals)
-    }
 }
 
 impl Row {
@@ -260,42 +214,6 @@ pub fn sheet_of(rows: &[Row]) -> Sheet {
 /// Returns the names of the varied settings, and the lines of the table.
 fn lines_of(rows: &[Row]) -> (Vec<String>, Vec<Line>) {
     (rows.first().map_or(Vec::new(), |row| names(&row.given)), rows.iter().map(Row::line).collect())
-}
-
-/// Formats a report of the scenario file's expectations that some runs did not meet. Each item of `runs` describes one
-/// combination of settings:
-///
-/// - the overridden settings;
-/// - a text that says how many runs missed an expectation, and gives the seed of one such run;
-/// - the expectations that were not met.
-fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
-    // If several combinations of settings failed the same expectations, list those combinations together.
-    let mut left: Vec<(Vec<String>, String)> = Vec::new();
-    for (given, of, missed) in runs {
-        let given: Vec<String> = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let given = given.join(" ") + &of;
-        let missed =
-            missed.iter().map(|Unmet { what: expectation, place, .. }| format!("  {place}: {expectation}"));
-        let missed: String =
-            missed.flat_map(|line| wrapped(&line, PAGE)).map(|line| format!("{line}\n")).collect();
-        match left.iter_mut().find(|(_, known)| *known == missed) {
-            Some((with, _)) => with.push(given),
-            None => left.push((vec![given], missed)),
-        }
-    }
-    let mut text = String::new();
-    for (with, missed) in left {
-        let settings = with.join(" or with ");
-        let heading =
-            format!("The runs with {settings} did not meet these expectations of the scenario file:");
-        text += &format!("\n{}\n{missed}", wrapped(&heading, PAGE).join("\n"));
-    }
-    text
-}
-
-/// Returns the names of the settings that the user overrode with `--set`, without their values.
-fn names(given: &[Given]) -> Vec<String> {
-    given.iter().map(|(name, _)| name.clone()).collect()
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 //! statistic, and the seed of the worst run.
 
 use super::columns::{COLUMNS, Column};
+use super::measured::{Measured, left, names};
 use super::sheet::{self, Line};
-use super::{Measured, left, names};
 use crate::scenarios::output::range::Range;
 use crate::scenarios::output::report::judged_alike;
 use kafka::collections::SharedSort;

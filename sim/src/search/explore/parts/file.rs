@@ -4,7 +4,7 @@
 //! The file name does not end in `.json`. The same folder holds the scenario files of failing runs, and `trial run
 //! FOLDER` must run only those.
 
-use super::search::Search;
+use super::search::SplitSearch;
 use crate::search::explore::found::write_whole;
 use kafka::collections::Collect;
 use kafka::era::Era;
@@ -41,7 +41,7 @@ const FORMAT: u64 = 1;
 #[derive(Clone, Debug)]
 pub struct Finished {
     /// The parameters of the whole `trial explore` search. This process ran only one part of that search.
-    pub search: Search,
+    pub search: SplitSearch,
     /// The K of `trial explore --part K/N`: which share of the trials this process executed, starting at 1.
     pub number: u64,
     /// How long this process took for its share of the trials, in milliseconds.
@@ -111,7 +111,7 @@ impl Finished {
 
     fn load(content: &Value) -> Option<Finished> {
         let search =
-            Search::deserialize(&content["search"]).ok().filter(|search| search.parts <= MOST_PARTS)?;
+            SplitSearch::deserialize(&content["search"]).ok().filter(|search| search.parts <= MOST_PARTS)?;
         Some(Finished {
             number: content["number"].as_u64().filter(|number| (1..=search.parts).contains(number))?,
             millis: content["millis"].as_u64()?,

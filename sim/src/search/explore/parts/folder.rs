@@ -2,7 +2,7 @@
 //! result file into a shared folder.
 
 use super::file::{Finished, NAMED, path_of};
-use super::search::Search;
+use super::search::SplitSearch;
 use kafka::collections::{Collect, SharedSort};
 use simulator::scenarios::problem::Problem;
 use simulator::search::explore::figures::SearchFigures;
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Debug)]
 pub struct Sum {
     /// The parameters of the `trial explore` run that the result files belong to.
-    pub search: Search,
+    pub search: SplitSearch,
     /// The combined summary of the trials of all `trial explore --part` processes that have finished.
     pub summary: Summary,
     /// The total running time of all processes that shared the trials, in milliseconds.
@@ -72,7 +72,7 @@ pub fn as_ranges(numbers: &BTreeSet<u64>) -> String {
 ///
 /// # Errors
 /// If the folder has the results of a different `trial explore` run.
-pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<bool, Problem> {
+pub fn finished_before(folder: &Path, search: &SplitSearch, part: Part) -> Result<bool, Problem> {
     let files = files_in(folder)?;
     let path = path_of(folder, part);
     let own = files.iter().find(|file| **file == path);
@@ -86,7 +86,11 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
 
 /// Reads the result file at `path`, and checks that it was written by a `trial explore` run with the parameters
 /// `search`. `search_name` describes the expected run in the error message.
-fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<(Finished, SearchFigures), Problem> {
+fn part_of(
+    search: &SplitSearch,
+    search_name: &str,
+    path: &Path,
+) -> Result<(Finished, SearchFigures), Problem> {
     let part = Finished::read(path)?;
     let Some((own_option, other_option)) = search.difference(&part.0.search) else { return Ok(part) };
     let file = path.display();

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The options of a `trial explore` run that is split into parts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Search {
+pub struct SplitSearch {
     era: String,
     profile: String,
     rules: Vec<(String, String)>,
@@ -35,7 +35,7 @@ pub struct Search {
     is_guided: bool,
 }
 
-impl Search {
+impl SplitSearch {
     /// Creates the parameters of a `trial explore` run that starts at `seed`. `trials` limits the total number of
     /// trials, and `during` limits the running time of each part.
     ///
@@ -47,9 +47,9 @@ impl Search {
         trials: Option<u64>,
         during: Option<Duration>,
         parts: u64,
-    ) -> Search {
+    ) -> SplitSearch {
         let own = question.base.cluster.as_ref();
-        Search {
+        SplitSearch {
             era: question.era.release.to_string(),
             profile: question.profile.name().to_owned(),
             rules: question.rules.clone(),
@@ -72,8 +72,8 @@ impl Search {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     #[cfg(feature = "cli")]
-    pub fn guided(self, is_guided: bool) -> Search {
-        Search { is_guided, ..self }
+    pub fn guided(self, is_guided: bool) -> SplitSearch {
+        SplitSearch { is_guided, ..self }
     }
 
     /// Returns the inputs of the scenario generator (Kafka release, profile and so on) that these `trial explore`
@@ -107,7 +107,7 @@ impl Search {
 
     /// Compares the command-line options of two `trial explore` runs. Returns the first option that differs, once with
     /// its value in `self` and once with its value in `other`.
-    pub(in crate::search::explore) fn difference(&self, other: &Search) -> Option<(String, String)> {
+    pub(in crate::search::explore) fn difference(&self, other: &SplitSearch) -> Option<(String, String)> {
         self.terms().into_iter().zip(other.terms()).find(|(own, other)| own != other)
     }
 
@@ -116,7 +116,7 @@ impl Search {
             let each: Vec<String> = values.into_iter().map(|value| format!("--{name} {value}")).collect();
             if each.is_empty() { format!("no --{name}") } else { each.join(" ") }
         }
-        let Search {
+        let SplitSearch {
             era,
             profile,
             rules,
@@ -171,7 +171,7 @@ mod tests {
         let own =
             Own::of(parse(Source::of("x.json", text)).unwrap(), "x.json", &question.era, question.profile);
         let question = question.on(BaseCluster { cluster: own.ok(), set: Vec::new() }).unwrap();
-        let search = Search::new(&question, 1, None, None, 1);
+        let search = SplitSearch::new(&question, 1, None, None, 1);
         let mut stored = search.clone();
         let applications = stored.applications.take().expect("the file has a workload");
         assert!(search.difference(&stored).is_some());

@@ -6,7 +6,9 @@ mod events;
 mod json;
 mod what_if;
 
-pub use events::{event_data, event_lines};
+#[cfg(feature = "cli")]
+pub use events::event_data;
+pub use events::event_lines;
 pub use json::data;
 
 use super::analysis::{Section, Why};

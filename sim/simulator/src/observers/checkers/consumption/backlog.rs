@@ -122,6 +122,9 @@ pub(super) struct Backlog {
 
 impl Checks {
     /// Returns the figures of each reader at the end of a run.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn reader_figures(&self, audit: &Audit, seen: &Observations<'_>) -> Vec<ReaderFigures> {
         let mut readers = self.readers_at_end(seen.nodes);
         self.count_backlogs(&mut readers, audit, seen.nodes);

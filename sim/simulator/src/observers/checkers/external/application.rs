@@ -175,6 +175,9 @@ impl Application {
 
 impl Checks {
     /// Sets the part of a record that holds its id.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn set_record_id(&mut self, record_id: RecordId) {
         self.external.application.record_id = Some(record_id);
     }
@@ -209,6 +212,9 @@ impl Checks {
     }
 
     /// Adds a report of the application to the earlier ones. An invalid report changes nothing.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn report_application(&mut self, json: &str) -> Result<(), String> {
         let application = &mut self.external.application;
         if application.record_id.is_none() {
@@ -240,6 +246,9 @@ impl Checks {
     }
 
     /// Returns the account of the user's application, or `None` if there is neither a report nor `--fail-on`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn application_account(&self, audit: &Audit, on_disk: OnDisk<'_>) -> Option<ApplicationAccount> {
         let (application, no_reports) = (&self.external.application, Reports::default());
         let reports =

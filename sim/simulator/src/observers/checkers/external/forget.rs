@@ -32,6 +32,9 @@ impl Checks {
     }
 
     /// Forgets the batches that retention, DeleteRecords or the deletion of their topic has removed.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     #[cold]
     pub fn forget_deleted_batches(&mut self, now: Time) {
         let Checks { history, ledger, external, .. } = self;

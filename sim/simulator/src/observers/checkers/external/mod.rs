@@ -154,6 +154,9 @@ enum Asks {
 
 impl Checks {
     /// Observes a request when it leaves an external client for `broker`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_external_request(&mut self, exchange: Exchange<'_>, broker: BrokerId, request: &Request) {
         if !self.on {
             return;
@@ -238,6 +241,9 @@ impl Checks {
     }
 
     /// Observes a response when it reaches an external client.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_external_response(
         &mut self,
         exchange: Exchange<'_>,
@@ -296,6 +302,9 @@ impl Checks {
     }
 
     /// Forgets the unanswered requests of a connection that has ended.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_external_close(&mut self, connection: ConnectionId) {
         let own = self.external.calls.range((connection, CallId(0))..=(connection, CallId(u64::MAX)));
         for call in own.map(|(call, _)| *call).collect::<Vec<_>>() {

@@ -1,12 +1,13 @@
 //! The names by which violation messages and the audit refer to records.
 
-use super::{Ledger, Outcome, Send, acks_name};
+use super::{Ledger, Outcome, Send};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
 use kafka::command::{NodeCommand, ProducerRecord, SendId};
 use kafka::ids::TopicPartition;
 use kafka::log::partition_log::BatchInfo;
+use kafka::messages::produce::Acks;
 use std::sync::Arc;
 
 /// A cache for the labels by which reports refer to sent records. Consecutive records that are labelled with the same
@@ -87,5 +88,14 @@ impl Ledger {
                 leader = nodes.name(committed.by)
             ),
         }
+    }
+}
+
+/// Returns the value of the `acks` setting as it is written in a configuration.
+pub fn acks_name(acks: Acks) -> &'static str {
+    match acks {
+        Acks::None => "0",
+        Acks::Leader => "1",
+        Acks::All => "all",
     }
 }

@@ -31,7 +31,7 @@ pub(in crate::observers::checkers) const FORGET_AT_ONCE: usize = 1024;
 /// A pending check of retention or compaction on a replica. Each variant describes the change to be checked. The check
 /// needs to read the broker's disk or clock.
 #[derive(Clone, Debug)]
-pub(in crate::observers::checkers) enum Task {
+pub enum Task {
     /// Retention has deleted the batches in `deleted`. `start` and `high_watermark` are the replica's log start offset
     /// and high watermark before the deletion.
     Retention { deleted: Vec<BatchInfo>, start: Offset, high_watermark: Offset },

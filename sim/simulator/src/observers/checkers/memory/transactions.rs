@@ -217,6 +217,9 @@ impl Transactions {
 
     /// For tests: creates a transaction tracker that knows the given producers and their `transactional.id`s, and has
     /// no transactions yet.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
         let application = |id: &str| Application {
             transactional_id: id.into(),
@@ -306,6 +309,9 @@ impl Transactions {
     }
 
     /// Updates a transaction's state when a producer call, such as `commitTransaction()`, returns or throws.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn on_result(&mut self, producer: NodeId, call: TransactionCall, result: Result<(), ClientError>) {
         self.now += 1;
         let now = self.now;

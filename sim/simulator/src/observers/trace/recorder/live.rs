@@ -68,6 +68,9 @@ struct Series {
 
 impl Recorder {
     /// Creates the recorder of a cluster that serves real clients.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn for_real_clients() -> Recorder {
         Recorder { on: true, closest: Zoom::Story, live: Some(Box::default()), ..Recorder::default() }
     }

@@ -17,7 +17,7 @@ use crate::search::causes::failing_run::FailingRun;
 use crate::search::causes::failure::Failure;
 use crate::search::causes::prevention::all_steps;
 use crate::search::causes::rerun::{RerunOutcome, Reruns};
-use crate::search::causes::search::Search;
+use crate::search::causes::search::CauseSearch;
 use kafka::config::{ConfigKind, has_an_effect, names};
 use kafka::era::{Era, Release};
 use kafka::time::Micros;
@@ -32,7 +32,7 @@ pub struct Fallback<'a> {
     pub failure: &'a Failure,
     pub reruns: Reruns<'a>,
     /// The search for a fix of the same failure, which makes the tests under other timing.
-    pub search: &'a Search<'a>,
+    pub search: &'a CauseSearch<'a>,
 }
 
 impl Fallback<'_> {

@@ -66,6 +66,10 @@ impl Corpus {
         self.counts.len()
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.counts.is_empty()
+    }
+
     /// Returns the counts of all states.
     pub fn counts(&self) -> &SortedMap<u64, Counts> {
         &self.counts

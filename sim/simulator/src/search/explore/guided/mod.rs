@@ -13,8 +13,8 @@
 //!    Other batches start a new cluster.
 //! 5. [`triage`] decides which failures are worth finding the cause of.
 //!
-//! [`search`] runs batches in rounds, and [`store`] saves the corpus between searches. Only [`triage`] uses the causes
-//! that the search has established.
+//! [`search`] runs batches in rounds, and the package `trial` saves the corpus between searches. Only [`triage`] uses
+//! the causes that the search has established.
 //!
 //! No decision depends on a rule. Some actions and settings were, however, chosen to reach bugs of the catalogue: the
 //! binary keys in [`applications`] are the two marker keys of KAFKA-14055, its `seekToEnd` calls expose KIP-207, and
@@ -52,6 +52,8 @@ pub enum Part {
 }
 
 impl Part {
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
     pub fn draw(self, draws: &Draws, ordinal: u32) -> Draw {
         draws.of_guided(self as u16, ordinal)
     }

@@ -30,7 +30,7 @@ pub struct ClientTimeouts {
 }
 
 impl ClientTimeouts {
-    pub(super) fn on_request(&mut self, request: &Request) {
+    pub(crate) fn on_request(&mut self, request: &Request) {
         match request {
             Request::JoinGroup(join) => {
                 self.has_member = true;
