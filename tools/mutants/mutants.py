@@ -85,7 +85,7 @@ def plant(directory: Path, sets: list[tuple[int, int]]) -> None:
             module = b"mod mutant;\n" if file == "src/lib.rs" else b""
             write_if_changed(directory / file, rewritten((ROOT / file).read_bytes(), own) + module)
     # An earlier copy may have source files that have since been moved.
-    for copy in [*directory.glob("src/**/*.rs"), *directory.glob("*/src/**/*.rs")]:
+    for copy in [*directory.glob("src/**/*.rs"), *directory.glob("sim/**/src/**/*.rs")]:
         if copy != directory / "src/mutant.rs" and not (ROOT / copy.relative_to(directory)).exists():
             copy.unlink()
     write_if_changed(directory / "src/mutant.rs", Path(__file__).with_name("switch.rs").read_bytes())

@@ -20,6 +20,9 @@ const EXAMPLE: &str = "sim/examples/own-tests";
 /// text with the path of a packaged crate or with a git URL.
 const PATH: &str = "path = \"../..\"";
 
+/// The part of a dependency that switches off the feature `cli`.
+const WITHOUT_CLI: &str = "default-features = false";
+
 /// The git commits of Trial's releases (see `docs/promises.md`). The example crate from each commit must still build
 /// with the current Trial.
 const RELEASES: [&str; 5] = ["84ecf9e", "1d314af2", "a7dca66f", "ef072fcf", "2382022f"];
@@ -118,7 +121,12 @@ fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
     let manifest = outside.path().join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest");
     assert!(text.contains(PATH), "the example depends on trial by its path");
-    std::fs::write(&manifest, text.replace(PATH, from) + more).expect("the manifest is written");
+    // No example needs Trial's command line, which those of earlier releases do not switch off.
+    let mut from = from.to_owned();
+    if !text.contains(WITHOUT_CLI) {
+        from = format!("{from}, {WITHOUT_CLI}");
+    }
+    std::fs::write(&manifest, text.replace(PATH, &from) + more).expect("the manifest is written");
     outside
 }
 
@@ -148,6 +156,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     let packages = [
         "package",
         "-p",
+        "trial-allocator",
+        "-p",
         "trial-kafka",
         "-p",
         "trial-simulator",
@@ -161,8 +171,8 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         "--target-dir",
     ];
     cargo(repository(), &[&packages[..], &[&target.display().to_string()]].concat());
-    let [core, simulator, supervisor, trial] =
-        ["trial-kafka", "trial-simulator", "trial-supervisor", "trial"].map(unpacked);
+    let [allocator, core, simulator, supervisor, trial] =
+        ["trial-allocator", "trial-kafka", "trial-simulator", "trial-supervisor", "trial"].map(unpacked);
     assert!(
         core.join("src/wire/messages.tsv").is_file()
             && trial.join("src/gateway/control/openapi.json").is_file()
@@ -178,10 +188,9 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     );
     let patch = format!(
         "\n[patch.crates-io]\ntrial-kafka = {{ path = {core:?} }}\ntrial-simulator = {{ path = {simulator:?} }}\n\
-         trial-supervisor = {{ path = {supervisor:?} }}\n"
+         trial-supervisor = {{ path = {supervisor:?} }}\ntrial-allocator = {{ path = {allocator:?} }}\n"
     );
-    // Disable the default features: no example needs Trial's command line, which adds a third to the compile time.
-    let from = format!("path = {:?}, default-features = false", trial.display().to_string());
+    let from = format!("path = {:?}", trial.display().to_string());
     let unoptimized =
         |directory: &Path, arguments: &[&str]| cargo(directory, &[&UNOPTIMIZED, arguments].concat());
     // The current example is built below, so a release that has the same code needs no build of its own.

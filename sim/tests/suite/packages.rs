@@ -1,4 +1,5 @@
-//! Checks that all packages of a release, and the files that refer to them, have one version.
+//! Checks that all packages of a release, and the files that refer to them, have one version, and that the
+//! packaged command has the workspace's release profile.
 
 use crate::tidy::{nothing, root};
 use regex::Regex;
@@ -26,8 +27,13 @@ fn read(file: &str) -> String {
 
 #[test]
 fn all_packages_have_one_version() {
-    for manifest in ["Cargo.toml", "sim/Cargo.toml", "sim/simulator/Cargo.toml", "sim/supervisor/Cargo.toml"]
-    {
+    for manifest in [
+        "Cargo.toml",
+        "sim/Cargo.toml",
+        "sim/allocator/Cargo.toml",
+        "sim/simulator/Cargo.toml",
+        "sim/supervisor/Cargo.toml",
+    ] {
         assert!(read(manifest).contains("\nversion.workspace = true"), "{manifest}");
     }
     let mut others = Vec::new();
@@ -40,4 +46,13 @@ fn all_packages_have_one_version() {
         }
     }
     nothing(others, "not the version of the crates");
+}
+
+#[test]
+fn the_packaged_profile_is_the_release_profile() {
+    let packaged = read("sim/install.toml");
+    let profile = &packaged[packaged.find("[profile.release]").expect("the file has the profile")..];
+    assert!(profile.contains("[profile.release.package]"));
+    // An empty line ends the last table, so the workspace has no further entry in it.
+    assert!(read("Cargo.toml").contains(&format!("{profile}\n")), "copy the profile to sim/install.toml");
 }
