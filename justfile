@@ -48,15 +48,15 @@ schema:
 
 # Run the benchmarks
 bench:
-    cargo bench
+    cargo bench --package trial-benches
 
 # Build a profile-guided `trial` for long searches, as target/trained/trial
 trained:
     tools/trained-build
 
-# Build the archives and packages of a release in dist/, for these platforms or for all
-dist *PLATFORMS:
-    tools/dist/build {{PLATFORMS}}
+# Build the archives and packages of a release in dist/, for these platforms, for all, or `--quick` for this machine
+dist *ARGS:
+    tools/dist/build {{ARGS}}
 
 # Open the API documentation
 doc:
