@@ -5,11 +5,12 @@
 //! `sim/vectors/clusters`, or from the directory in `TRIAL_CLUSTERS`.
 //!
 //! If a race has two possible outcomes, the replay forces the outcome that the real cluster had. A snapshot lists these
-//! races, so that a new race is noticed. `TRIAL_BLESS=1` writes the snapshot.
+//! races, so that a new race is noticed. `cargo insta review` or `TRIAL_BLESS=1` accepts a change.
 //!
 //! Other tests change one value in a recording, and check that the replay reports a difference in the changed step.
 
 mod json_files;
+mod snapshot;
 mod timed;
 
 use libtest_mimic::Failed;
@@ -32,6 +33,7 @@ use allocator as _;
 const FORCED: &str = "sim/tests/snapshots/recordings";
 
 fn main() -> std::process::ExitCode {
+    snapshot::set_up();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
     std::env::set_current_dir(root).expect("the repository exists");
     let given = std::env::var_os("TRIAL_CLUSTERS").map(PathBuf::from);
@@ -70,18 +72,11 @@ fn equal(file: &Path, name: Option<&String>) -> Result<(), Failed> {
     if comparison.difference.is_some() {
         return Err(Failed::from(told));
     }
-    let Some(name) = name else { return Ok(()) };
-    let path = format!("{FORCED}/{name}.snap");
-    if std::fs::read_to_string(&path).is_ok_and(|kept| kept == told) {
-        return Ok(());
+    if let Some(name) = name {
+        let path = PathBuf::from(format!("{FORCED}/{name}.snap"));
+        snapshot::at(&path, file, |name| insta::assert_snapshot!(name, told));
     }
-    if std::env::var_os("TRIAL_BLESS").is_some_and(|wanted| wanted == "1") {
-        let directory = Path::new(&path).parent().expect("the path has a parent");
-        std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
-        std::fs::write(&path, told).map_err(|error| error.to_string())?;
-        return Ok(());
-    }
-    Err(Failed::from(format!("{path} differs; TRIAL_BLESS=1 accepts it\n{told}")))
+    Ok(())
 }
 
 /// Checks that a mismatch between the simulator and the recording of a real cluster is detected. The test changes one

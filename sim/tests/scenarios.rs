@@ -9,17 +9,17 @@
 //!
 //! - `TRIAL_SEED=7`, `TRIAL_SEEDS=0..100`, or madsim's `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` select other seeds.
 //! - `TRIAL_FULL=1` recomputes the checkers in every release, and checks every table against the bug catalogue.
-//! - `TRIAL_BLESS=1` writes the snapshots. Read their diff, and commit only changes that you can explain.
+//! - The snapshots are insta's. Accept a change with `cargo insta review`, `INSTA_UPDATE=always` or `TRIAL_BLESS=1`,
+//!   and commit only changes that you can explain.
 
 mod json_files;
 mod pages;
 mod size;
+mod snapshot;
 mod timed;
 
 use kafka::era::RELEASES;
 use libtest_mimic::Failed;
-use similar::TextDiff;
-use std::fmt::Write;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -44,6 +44,7 @@ use allocator as _;
 const SEEDS: RangeInclusive<u64> = 1..=1;
 
 fn main() -> std::process::ExitCode {
+    snapshot::set_up();
     trial::tracing_log::set_up_from_environment();
     // Change to the repository root, so that messages show paths relative to it wherever the test is started.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
@@ -195,7 +196,7 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
         let result = run(ready, era, seed_of(ready, None), true).map_err(|problem| problem.render(false))?;
         as_written(ready, &result)?;
         if let Some(snapshot) = story_snapshot(ready, index, name) {
-            compare(ready, &snapshot, &story(ready, &result, Zoom::Story, false))?;
+            compare(ready, &snapshot, &story(ready, &result, Zoom::Story, false));
         }
         results.push(result);
     }
@@ -207,10 +208,13 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
     // The table names the deciding rules, and finding them again takes many runs. They are therefore checked when the
     // snapshot is written, and in the full tests.
     let path = PathBuf::from(format!("snapshots/{name}.eras.snap"));
-    if size::is_full() || std::fs::read_to_string(&path).ok() != Some(snapshot(ready, &text)) {
+    let is_stored =
+        std::fs::read_to_string(&path).is_ok_and(|stored| stored.ends_with(&format!("---\n{text}")));
+    if size::is_full() || !is_stored {
         differences_are_explained(ready, name, &results)?;
     }
-    compare(ready, &path, &text)
+    compare(ready, &path, &text);
+    Ok(())
 }
 
 /// If the scenario's outcome differs between two consecutive Kafka releases, checks that a modelled change in Kafka's
@@ -270,34 +274,7 @@ fn course() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Returns the contents of a snapshot file. It is in insta's format, so that insta's tools can be used.
-fn snapshot(ready: &Ready, text: &str) -> String {
-    format!("---\nsource: sim/tests/scenarios.rs\ninput_file: {}\n---\n{text}", ready.parsed.source.name)
-}
-
-/// Compares a text with its snapshot.
-fn compare(ready: &Ready, path: &Path, text: &str) -> Result<(), Failed> {
-    let new = snapshot(ready, text);
-    let old = std::fs::read_to_string(path).ok();
-    if old.as_deref() == Some(&new) {
-        return Ok(());
-    }
-    if pages::are_written() {
-        if let Some(directory) = path.parent() {
-            std::fs::create_dir_all(directory).map_err(|error| error.to_string())?;
-        }
-        std::fs::write(path, new).map_err(|error| error.to_string())?;
-        return Ok(());
-    }
-    let Some(old) = old else {
-        return Err(Failed::from(format!(
-            "{} does not exist; TRIAL_BLESS=1 writes it\n{text}",
-            path.display()
-        )));
-    };
-    let mut said = format!("{} differs; TRIAL_BLESS=1 accepts it\n", path.display());
-    let diff = TextDiff::from_lines(&old, &new);
-    write!(said, "{}", diff.unified_diff().context_radius(3).header("snapshot", "now"))
-        .expect("writing to a string cannot fail");
-    Err(Failed::from(said))
+/// Compares a text about a scenario with its snapshot.
+fn compare(ready: &Ready, path: &Path, text: &str) {
+    snapshot::at(path, Path::new(&ready.parsed.source.name), |name| insta::assert_snapshot!(name, text));
 }
