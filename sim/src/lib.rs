@@ -3,12 +3,18 @@
 //!
 //! ```no_run
 //! // In a test:
+//! trial::cluster().topic("orders", 1, 3).seeds(0..100).check(|cluster| {
+//!     cluster.produce("orders-0", "m1");
+//!     cluster.kill("leader of orders-0");
+//!     cluster.expect_no_send_failed();
+//! });
 //! trial::explore("everything").era("3.9").trials(200).check();
 //! trial::scenario("scenarios/my-story.json").seeds(0..100).check();
 //! ```
 //!
-//! [`fn@explore`] runs random trials, and [`fn@scenario`] runs a scenario file. The feature `proptest` adds
-//! `strategies`, for properties of your own. The same scenario, release and seed always give the same run:
+//! [`cluster()`] lets a test drive a cluster step by step, [`fn@explore`] runs random trials, and [`fn@scenario`] runs
+//! a scenario file. The feature `proptest` adds `strategies`, for properties of your own. The same scenario, release
+//! and seed always give the same run:
 //!
 //! ```
 //! let run = || trial::scenario("truncation/high-watermark").era("0.10.2").seeds(7..8).run().unwrap();
@@ -82,4 +88,4 @@ pub use library::strategies;
 pub use library::test;
 #[cfg(not(target_family = "wasm"))]
 #[doc(inline)]
-pub use library::{explore, scenario};
+pub use library::{Cluster, cluster, explore, scenario};

@@ -19,7 +19,7 @@ use clap::Args;
 use simulator::observers::trace::layout::{PAGE, counted, wrapped};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::RunResult;
-use simulator::scenarios::write::write;
+use simulator::scenarios::write::write_with_plain_names;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::failure::Failure;
 use std::fs::OpenOptions;
@@ -99,7 +99,7 @@ pub fn shrink_case(
     let found = search(order, &Processors);
     meter.finish();
     let shrunk = found.map_err(|problem| problem.help(arguments.failing.place()))?;
-    let text = write(&shrunk.scenario);
+    let text = write_with_plain_names(&shrunk.scenario);
     let mut lines = shrunk.in_words(steps);
     let early_stop_note = match shrunk.cut_short {
         true if stop.load(Ordering::Relaxed) => {

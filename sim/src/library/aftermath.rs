@@ -14,6 +14,7 @@ use crate::search::processors::Processors;
 use crate::search::shrink::order::Order;
 use crate::search::shrink::shrink;
 use kafka::era::Era;
+use simulator::base::facts::EventId;
 use simulator::compat::convert::Convert;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, wrapped};
@@ -21,6 +22,7 @@ use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{run_watched, seed_of};
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::write::write_with_plain_names;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::failure::Failure;
 use simulator::simulation::World;
@@ -34,15 +36,11 @@ pub const TRIES: u64 = 400;
 /// The number of lines from the run's printed event log that a failure report includes.
 const LAST: usize = 30;
 
-/// Defines the methods `shrink`, `found` and `check`, which the test builders `ExploreCheck` and `ScenarioCheck` both
-/// have.
-///
-/// The macro's argument is a function that takes the result of a passing test and may return a message. `check` prints
-/// that message.
-macro_rules! failing {
-    ($remark:expr) => {
+/// Defines the methods `shrink` and `found`, which every builder of a test has.
+macro_rules! failure_files {
+    () => {
         /// Sets how many simplified versions of a failing scenario the shrinker may try. The default is
-        /// [`super::aftermath::TRIES`]; 0 turns shrinking off.
+        /// [`crate::library::aftermath::TRIES`]; 0 turns shrinking off.
         pub fn shrink(mut self, tries: u64) -> Self {
             self.aftermath.tries = tries;
             self
@@ -54,7 +52,16 @@ macro_rules! failing {
             self.aftermath.found = Some(directory.as_ref().to_owned());
             self
         }
+    };
+}
+pub(super) use failure_files;
 
+/// Defines the method `check`, which the test builders `ExploreCheck` and `ScenarioCheck` both have.
+///
+/// The macro's argument is a function that takes the result of a passing test and may return a message. `check` prints
+/// that message.
+macro_rules! failing {
+    ($remark:expr) => {
         /// Runs the check, and panics with a report at the first failure, like an assertion.
         ///
         /// # Panics
@@ -106,7 +113,8 @@ impl std::error::Error for Failed {}
 /// same way. Its `Display` text is the panic message of `check()`.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// The names of the checks that the run failed. These are usually properties, such as `acked-durable`.
+    /// The names of the checks that the run failed. These are usually properties, such as `acked-durable`. A test of
+    /// [`crate::cluster()`] that fails without a violation or a loss has `assertion`.
     pub fails_by: Vec<String>,
     /// The seed of the run.
     pub seed: u64,
@@ -121,7 +129,7 @@ pub struct Finding {
     pub shrunk: Option<Box<Shrunk>>,
     /// The scenario files that were written for this failure.
     pub files: Vec<PathBuf>,
-    text: String,
+    pub(super) text: String,
 }
 
 impl fmt::Display for Finding {
@@ -153,6 +161,14 @@ pub(super) struct FailedRun {
     pub can_shrink: bool,
 }
 
+/// The files of a failure.
+pub(super) struct Saved {
+    pub files: Vec<PathBuf>,
+    /// The lines of the report that describe the files, the result of shrinking, and any error in either.
+    pub notes: Vec<String>,
+    pub shrunk: Option<Box<crate::search::shrink::order::Shrunk>>,
+}
+
 /// The options for writing a failing scenario to a file and for shrinking that scenario.
 #[derive(Clone, Debug)]
 pub(super) struct Aftermath {
@@ -171,33 +187,30 @@ impl Aftermath {
         problem.help(format!("the test that runs this simulation is at {}", self.caller))
     }
 
-    /// Writes the scenario of a failed run to a file, shrinks it, and builds the failure report.
-    pub fn of(&self, broken: FailedRun) -> Finding {
-        let FailedRun { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
-            broken;
+    /// Writes a scenario to the file `NAME.json`. `to_shrink` has its run, if that can be shrunk, and the failure that
+    /// the shrunk scenario must keep. That scenario is written too.
+    pub fn save(&self, name: &str, scenario: &Scenario, to_shrink: Option<(Case, Option<Failure>)>) -> Saved {
         let directory = self.found.clone().unwrap_or_else(|| beside(self.caller.file()));
         let found = Found::open(&directory);
         let (mut files, mut notes) = (Vec::new(), Vec::new());
         let mut keep = |name: &str, scenario: &Scenario, notes: &mut Vec<String>| {
+            let text = write_with_plain_names(scenario);
             let written = found.as_ref().map_err(|problem| problem.what.clone());
             let written =
-                written.and_then(|found| found.save(name, scenario).map_err(|problem| problem.to_string()));
+                written.and_then(|found| found.save_text(name, &text).map_err(|problem| problem.to_string()));
             match written {
                 Ok(file) => files.push(file),
                 Err(problem) if notes.contains(&problem) => {}
                 Err(problem) => notes.push(problem),
             }
         };
-        keep(&name, &scenario, &mut notes);
-        let shrunk = if self.tries == 0 || !can_shrink {
-            None
-        } else {
-            let case = Case::of(&scenario, &era, seed);
+        keep(name, scenario, &mut notes);
+        let shrunk = if let Some((case, failure)) = to_shrink.filter(|_| self.tries > 0) {
             let order = Order { case, failure, most_tries: self.tries, go_on: &mut |_| true };
             match shrink(order, &Processors) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(shrunk.in_words(simulator::scenarios::file::executed_steps(&scenario)));
+                    notes.extend(shrunk.in_words(simulator::scenarios::file::executed_steps(scenario)));
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {
@@ -214,7 +227,20 @@ impl Aftermath {
                     None
                 }
             }
+        } else {
+            None
         };
+        let paths = files.iter().map(|file| file.display());
+        notes.extend(paths.map(|path| format!("scenario written to {path}")));
+        Saved { files, notes, shrunk }
+    }
+
+    /// Writes the scenario of a failed run to a file, shrinks it, and builds the failure report.
+    pub fn of(&self, broken: FailedRun) -> Finding {
+        let FailedRun { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
+            broken;
+        let to_shrink = can_shrink.then(|| (Case::of(&scenario, &era, seed), failure));
+        let Saved { files, notes, shrunk } = self.save(&name, &scenario, to_shrink);
         let moments = match &shrunk {
             Some(shrunk) => last_moments(&shrunk.scenario, &Era::of(shrunk.case.release)),
             None => last_moments(&scenario, &era),
@@ -241,8 +267,6 @@ impl Aftermath {
             text += &format!("\n{title}:\n{moments}");
         }
         text.push('\n');
-        let paths = files.iter().map(|file| file.display());
-        notes.extend(paths.map(|path| format!("scenario written to {path}")));
         for note in notes.iter().flat_map(|note| wrapped(note, PAGE)) {
             text += &format!("{note}\n");
         }
@@ -261,15 +285,22 @@ fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let seed = seed_of(&validated, None);
     let mut first = None;
     let mut observe = |world: &World| {
-        first = world.checks.violations().first().map(|violation| violation.event.0);
+        first = world.checks.violations().first().map(|violation| violation.event);
         first.is_none()
     };
     if run_watched(&validated, era, seed, false, &mut observe).is_err() {
         return String::new();
     }
-    let mut until = |world: &World| first.is_none_or(|event| world.events() <= event);
-    let Ok(result) = run_watched(&validated, era, seed, true, &mut until) else { return String::new() };
-    let story = report::story(&validated, &result, Zoom::Story, false);
+    last_events(&validated, era, seed, first)
+}
+
+/// Runs a scenario up to the event `last`, or to its end, and returns the last lines of its story.
+pub(super) fn last_events(validated: &ValidScenario, era: &Era, seed: u64, last: Option<EventId>) -> String {
+    let mut until = |world: &World| last.is_none_or(|event| world.events() <= event.0);
+    let story = match run_watched(validated, era, seed, true, &mut until) {
+        Ok(result) => report::story(validated, &result, Zoom::Story, false),
+        Err(aborted) => report::story_so_far(validated, &aborted, Zoom::Story, false),
+    };
     // Keep only the events from the run's printed output. Leave out the table that follows them, which lists the final
     // state of every record.
     let lines: Vec<&str> = story.lines().take_while(|line| !line.starts_with("── audit")).collect();

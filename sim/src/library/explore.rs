@@ -1,7 +1,7 @@
 //! The builder with which a Rust test configures and runs randomly generated scenarios, and the types of its results.
 //! [`crate::explore()`] returns this builder.
 
-use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing, failure_files};
 use super::seeds;
 use crate::compat::explore::search::Summary;
 use crate::compat::explore::trial as released;
@@ -120,6 +120,7 @@ impl ExploreCheck {
         self
     }
 
+    failure_files!();
     failing!(known_flaws);
 
     /// Runs trials until one fails. If none fails, returns the summary, which also counts the runs that hit known Kafka

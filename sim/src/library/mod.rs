@@ -1,14 +1,15 @@
-//! The API for using Trial in Rust tests. Two examples:
+//! The API for using Trial in Rust tests. Three examples:
 //!
+//! - `trial::cluster().topic("orders", 1, 3).seeds(0..100).check(|cluster| { … })`
 //! - `trial::explore("everything").era("2.8.1").trials(200).check()`
 //! - `trial::scenario("scenarios/x.json").seeds(0..100).check()`
 //!
-//! A check is configured with the builder methods of [`ExploreCheck`] or [`ScenarioCheck`]. Nothing is read until one
-//! of these methods runs it:
+//! A check is configured with the builder methods of [`ClusterCheck`], [`ExploreCheck`] or [`ScenarioCheck`]. Nothing
+//! is read until one of these methods runs it:
 //!
 //! - `check()` panics at the caller's line, like an assertion.
 //! - `try_check()` returns the failure as a [`Failed`] error.
-//! - `run()` continues after failures, and returns all results.
+//! - `run()` continues after failures, and returns all results. [`ClusterCheck`] does not have it.
 //!
 //! [`aftermath`] handles a failure. It writes the scenario next to the test, shrinks it, and reports the command that
 //! reproduces it.
@@ -24,6 +25,7 @@
 
 #[doc(hidden)]
 pub mod aftermath;
+mod cluster;
 mod explore;
 #[cfg(feature = "cli")]
 mod program;
@@ -34,6 +36,7 @@ pub mod seeds;
 pub mod strategies;
 
 pub use aftermath::{Failed, Finding};
+pub use cluster::{Cluster, ClusterCheck, Node, Record, Replica, State};
 pub use explore::{ExploreCheck, Report};
 #[cfg(feature = "cli")]
 pub use program::test;
@@ -42,6 +45,27 @@ pub use scenario::{ScenarioCheck, ScenarioRun};
 use simulator::scenarios::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
+
+/// Returns the builder of a test that drives a cluster step by step, through the methods of [`Cluster`]. All properties
+/// are checked after every event. By default the cluster has three brokers of Kafka 3.9 and one producer.
+///
+/// ```
+/// trial::cluster().era("4.4").topic("orders", 1, 3).seeds(0..3).check(|cluster| {
+///     let record = cluster.produce("orders-0", "m1");
+///     cluster.run_until(|now| now.is_acked(record));
+///     let leader = cluster.leader("orders-0");
+///     cluster.kill(leader);
+///     cluster.run_until(|now| now.leader("orders-0").is_some_and(|new| new != leader));
+///     assert_eq!(cluster.read_all("orders-0"), ["m1"]);
+/// });
+/// ```
+///
+/// A failure prints the last events and the command that repeats its seed. It also saves the run as a scenario file
+/// with the same hash, in `found/` next to the test.
+#[track_caller]
+pub fn cluster() -> ClusterCheck {
+    ClusterCheck::new(Location::caller())
+}
 
 /// Returns a check that runs trials, each with its own cluster, settings, workload and faults. `profile` selects the
 /// kinds of fault: for example `elections`, `durability`, `network`, `everything`, `groups` or `clients`. By default

@@ -1,7 +1,7 @@
 //! The builder with which a Rust test configures and runs a scenario file, and the types of its results.
 //! [`crate::scenario()`] returns this builder.
 
-use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing, failure_files};
 use super::seeds;
 use crate::scenarios::output::report;
 use crate::scenarios::text::parse;
@@ -90,6 +90,7 @@ impl ScenarioCheck {
         self
     }
 
+    failure_files!();
     failing!(|_: &u64| None::<String>);
 
     /// Runs the scenario with each selected Kafka release and seed, and stops at the first run with an unexpected
@@ -134,22 +135,24 @@ impl ScenarioCheck {
         };
         warn(validated.warnings());
         let own = seed_of(&validated, None);
-        let seeds = match (seeds::asked()?, &self.seeds) {
-            (Some(seeds), _) => seeds,
-            (None, Some(seeds)) if seeds.is_empty() => {
-                let Range { start, end } = seeds;
-                let problem = Problem::new(format!("the range of seeds {start}..{end} is empty"));
-                return Err(self.aftermath.bad_input(problem));
+        let seeds = match &self.seeds {
+            Some(seeds) => {
+                seeds::asked_or(seeds.clone()).map_err(|problem| self.aftermath.bad_input(problem))?
             }
-            (None, Some(seeds)) => seeds.start..=seeds.end - 1,
-            (None, None) => own..=own,
+            None => seeds::asked()?.unwrap_or(own..=own),
         };
         let mut runs = 0;
+        let mut has_reported_damage = false;
         for era in validated.asked.as_ref().map_or(&validated.eras[..], std::slice::from_ref) {
             for seed in seeds.clone() {
                 let _panic_guard = PanicGuard(self.line(era, seed));
                 let result = run(&validated, era, seed, false)?;
                 warn(result.warnings());
+                if !has_reported_damage && let Some(damage) = report::damage_despite_verdict(&result) {
+                    let file = self.file.display();
+                    warn(vec![format!("{file} breaks no promise in {era} with seed {seed}, {damage}")]);
+                    has_reported_damage = true;
+                }
                 runs += 1;
                 if !take(
                     &validated,

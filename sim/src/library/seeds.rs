@@ -25,6 +25,15 @@ pub fn asked() -> Result<Option<RangeInclusive<u64>>, Problem> {
     range.map(|range| Some(range.start..=range.end - 1)).ok_or_else(problem)
 }
 
+/// Returns the seeds that the environment variables select, or else those of the test, which must not be empty.
+pub(super) fn asked_or(Range { start, end }: Range<u64>) -> Result<RangeInclusive<u64>, Problem> {
+    match asked()? {
+        Some(seeds) => Ok(seeds),
+        None if start >= end => Err(Problem::new(format!("the range of seeds {start}..{end} is empty"))),
+        None => Ok(start..=end - 1),
+    }
+}
+
 /// Returns the seeds that madsim's environment variables select. Without `MADSIM_TEST_SEED` they start at 0, not at the
 /// current time, so that a test is repeatable.
 fn of_madsim() -> Result<Option<RangeInclusive<u64>>, Problem> {

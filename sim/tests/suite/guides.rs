@@ -8,6 +8,7 @@ use regex::Regex;
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 fn words(text: &str) -> String {
     Vec::from_iter(text.split_whitespace()).join(" ")
@@ -157,9 +158,9 @@ fn report() {
     follow("docs/guides/report.md");
 }
 
-/// Runs a Rust expression, and checks that the page has the same code.
+/// Evaluates a Rust expression, and checks that the page has the same code.
 macro_rules! run_quoted {
-    ($page:expr, $code:expr) => {
+    ($page:expr, $code:expr) => {{
         let without_spaces = |text: &str| text.replace(char::is_whitespace, "");
         let code = stringify!($code);
         assert!(
@@ -167,22 +168,53 @@ macro_rules! run_quoted {
             "{} lacks {code}",
             $page
         );
-        $code;
-    };
+        $code
+    }};
 }
 
 #[test]
 fn rust_tests() {
     let page = "docs/guides/rust-tests.md";
-    follow(page);
     run_quoted!(
         page,
         trial::explore("elections").property("acked-durable").fail_on_known_flaws().trials(50).check()
     );
     run_quoted!(
         page,
-        trial::explore("everything").set("min.insync.replicas", "2").set("acks", "all").trials(20).check()
+        trial::cluster().era("4.4").topic("orders", 3, 3).seeds(0..20).check(|cluster| {
+            cluster.workload("orders", 100, Duration::from_millis(50));
+            cluster.run_for(Duration::from_millis(cluster.random(1..2_000)));
+            let broker = cluster.pick(&cluster.now().brokers());
+            cluster.fork(|cluster| {
+                cluster.shutdown(broker);
+                cluster.expect_no_send_failed();
+            });
+            cluster.kill(broker);
+            cluster.expect_no_send_failed();
+        })
     );
+}
+
+#[test]
+fn the_first_rust_test_passes_and_fails_as_its_guide_shows() {
+    let page = "docs/guides/rust-tests.md";
+    let test: fn(&mut trial::Cluster) = run_quoted!(page, |cluster| {
+        let record = cluster.produce("orders-0", "m1");
+        cluster.run_until(|now| now.is_acked(record));
+        let leader = cluster.leader("orders-0");
+        cluster.kill(leader);
+        cluster.run_until(|now| now.leader("orders-0").is_some_and(|new| new != leader));
+        assert_eq!(cluster.read_all("orders-0"), ["m1"]);
+    });
+    trial::cluster().era("4.4").topic("orders", 1, 3).seeds(0..10).check(test);
+    let found = tempfile::tempdir().expect("a directory");
+    let failed = trial::cluster().era("4.4").topic("orders", 1, 1).found(found.path()).try_check(test);
+    let output = failed.expect_err("no replica is left").to_string();
+    let block =
+        blocks(page).into_iter().find(|block| block.language == "text").expect("the page has the output");
+    // The line of the panic is not part of the failure's text.
+    let (_, quoted) = block.code.split_once('\n').expect("the block has lines");
+    assert_quotes(page, "cargo test", quoted, &output);
 }
 
 /// Removes the numbers, the remarks in parentheses and the indented events. A seed of a real program repeats only on
@@ -291,11 +323,15 @@ fn the_readme_quotes_what_its_commands_print() {
 
 #[test]
 fn the_rust_test_of_the_readme_passes() {
-    let directory = tempfile::tempdir().expect("a directory");
-    save_files(README, directory.path());
-    // The README's path is relative to the reader's package, so `run_quoted!` cannot run it.
-    assert!(pages::read(README).contains(r#"trial::scenario("failover.json").seeds(0..20).check();"#));
-    trial::scenario(directory.path().join("failover.json")).seeds(0..20).check();
+    run_quoted!(
+        README,
+        trial::cluster().era("4.4").topic("orders", 1, 3).seeds(0..20).check(|cluster| {
+            let record = cluster.produce("orders-0", "m1");
+            cluster.run_until(|now| now.is_acked(record));
+            cluster.kill("leader of orders-0");
+            assert_eq!(cluster.read_all("orders-0"), ["m1"]);
+        })
+    );
 }
 
 /// A test cannot afford to compile Trial again, so this one compares each command with the file that defines it.

@@ -1,5 +1,5 @@
 //! Tests the plain-English aliases for scenario keywords and for the names of release-dependent Kafka behaviours. Each
-//! alias means the same as the original name, which the simulator still uses in its output.
+//! alias means the same as the original name. The built-in files have the aliases.
 
 use crate::file_formats::trial_in;
 use kafka::rules::{Rules, plain_name};
@@ -93,7 +93,7 @@ fn outcome(text: &str) -> (u64, Verdict, String) {
 }
 
 #[test]
-fn a_plain_word_gives_the_same_run_and_is_written_as_the_original() {
+fn a_plain_word_gives_the_same_run_and_the_released_library_writes_the_original() {
     let expected = outcome(ORIGINAL);
     for (original, plain) in REPLACEMENTS {
         assert!(ORIGINAL.contains(original), "{original}");
@@ -105,6 +105,42 @@ fn a_plain_word_gives_the_same_run_and_is_written_as_the_original() {
     let allowed =
         |key: &str| outcome(&ORIGINAL.replace(r#""may_miss": false"#, &format!(r#""{key}": true"#)));
     assert_eq!(allowed("allow_no_effect"), allowed("may_miss"));
+}
+
+/// Returns the JSON of a scenario file with each original name replaced by its alias.
+fn with_plain_names(file: &Value) -> Value {
+    let mut entries = file.as_object().expect("a scenario is an object").clone();
+    simulator::scenarios::syntax::aliases::use_plain_names(&mut entries);
+    Value::Object(entries)
+}
+
+#[test]
+fn every_keyword_is_written_with_its_plain_name_but_no_name_of_the_user_is() {
+    let json = |text: &str| serde_json::from_str::<Value>(text).expect("the text is JSON");
+    assert_eq!(with_plain_names(&json(ORIGINAL)), json(&all_plain()));
+    let own_names = json(
+        r#"{ "cluster": { "topics": { "told": {}, "sees": {} } },
+             "steps": [{ "produce": { "to": "told", "value": "mended" } }, { "list_transactions": { "told": "Empty" } }] }"#,
+    );
+    assert_eq!(with_plain_names(&own_names), own_names);
+}
+
+#[test]
+fn the_built_in_files_and_the_examples_have_only_plain_names() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let files =
+        ["../scenarios", "examples/scenarios"].map(|folder| crate::json_files::below(&root.join(folder)));
+    assert!(files.iter().all(|files| !files.is_empty()));
+    for path in files.concat() {
+        let text = std::fs::read_to_string(&path).expect("the file can be read");
+        let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+        let file: Value = serde_json::from_str(&lines.concat()).expect("the file is JSON");
+        assert!(
+            with_plain_names(&file) == file,
+            "{} has the older name of a keyword or a rule",
+            path.display()
+        );
+    }
 }
 
 #[test]

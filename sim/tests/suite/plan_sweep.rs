@@ -23,7 +23,7 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 42] = [
+const NOT_DRAWN: [(&str, &str); 43] = [
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),
@@ -67,6 +67,7 @@ const NOT_DRAWN: [(&str, &str); 42] = [
     ("verb lose_broker", NEEDS_A_PROGRAM),
     ("verb pause_feed", NEEDS_A_PROGRAM),
     ("verb move_leaders", "plans reach the same state with `reassign` and `elect_preferred`"),
+    ("verb expect_clients", "the faults of a random plan may rightly make sends fail"),
     ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
     ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
 ];

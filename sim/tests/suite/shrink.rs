@@ -224,7 +224,9 @@ fn the_command_and_the_library_shrink_to_the_same_file() {
     );
     let written = std::fs::read_to_string(&place).expect("the file is written");
     let library = order(&case("isr/admitted-below-epoch-start.json", "2.0.0"), tries);
-    assert_eq!(written, write(&library.scenario));
+    let parsed = trial::scenario::parse::parse(trial::scenario::source::Source::of("small.json", &written));
+    assert_eq!(write(&parsed.expect("the file is a scenario").scenario), write(&library.scenario));
+    assert!(written.contains("allow_no_effect") && !written.contains("may_miss"), "{written}");
     let run = trial(&["run", &place]);
     assert_eq!(run.status.code(), Some(0), "{}", String::from_utf8_lossy(&run.stdout));
 }

@@ -249,6 +249,7 @@ fn list(
                 Format::Json => RunReport {
                     outcome: self::outcome(wanted, &result),
                     missed_expectation: !result.missed.is_empty(),
+                    has_only_damage: false,
                     row: Vec::new(),
                     text: match zoom {
                         Some(zoom) => report::json_with_story(ready, &result, wanted, zoom),
@@ -259,6 +260,7 @@ fn list(
                 Format::Text => RunReport {
                     outcome: self::outcome(wanted, &result),
                     missed_expectation: !result.missed.is_empty(),
+                    has_only_damage: report::damage_despite_verdict(&result).is_some(),
                     row: verdict_row(ready, wanted, &result),
                     text: difference_lines(wanted, &result)
                         .iter()
@@ -281,7 +283,7 @@ fn list(
         },
     );
     if arguments.format == Format::Text {
-        let Listing { runs, differing, elsewhere: missed_runs, .. } = listing;
+        let Listing { runs, differing, elsewhere: missed_runs, damaged, .. } = listing;
         let is_compared = arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty();
         let mut end = match differing - aborted_runs {
             0 if aborted_runs > 0 => Vec::new(),
@@ -292,6 +294,9 @@ fn list(
                 vec![format!("{run_count} VIOLATED A PROPERTY or stopped before the end of the scenario")]
             }
         };
+        if damaged > 0 {
+            end.push(format!("{damaged} broke no promise but had DAMAGE"));
+        }
         if missed_runs > 0 {
             end.push(format!("{missed_runs} DID NOT MEET AN EXPECTATION in a step of the scenario"));
         }
@@ -315,6 +320,8 @@ struct RunReport {
     /// Whether the run continued although a condition that the scenario expects was not met. A run normally stops
     /// there, but continues if the user overrode the scenario's settings.
     missed_expectation: bool,
+    /// Whether the run has damage, although it has violated and lost nothing.
+    has_only_damage: bool,
     row: Vec<String>,
     text: String,
 }
@@ -334,7 +341,13 @@ impl RunReport {
             Format::Text => format!("    {message}\n"),
         };
         let row = vec![era.to_string(), "run aborted".to_owned(), String::new()];
-        RunReport { outcome: CommandOutcome::Differs, missed_expectation: false, row, text }
+        RunReport {
+            outcome: CommandOutcome::Differs,
+            missed_expectation: false,
+            has_only_damage: false,
+            row,
+            text,
+        }
     }
 }
 
@@ -345,6 +358,7 @@ struct Listing {
     runs: usize,
     differing: usize,
     elsewhere: usize,
+    damaged: usize,
     outcome: Option<CommandOutcome>,
     eras: Vec<(String, String, String)>,
     details: String,
@@ -364,6 +378,7 @@ impl Listing {
         self.outcome = self.outcome.max(Some(run_report.outcome));
         let differs = run_report.outcome == CommandOutcome::Differs;
         self.differing += usize::from(differs);
+        self.damaged += usize::from(run_report.has_only_damage);
         self.elsewhere += usize::from(run_report.missed_expectation);
         if arguments.format == Format::Json {
             out.line(&run_report.text);

@@ -141,7 +141,11 @@ fn one_era(
                 }
                 Format::Text => None,
             };
-            let verdict = report::judged(&result);
+            // Runs are counted by this text, so it has no figures.
+            let mut verdict = report::judged(&result);
+            if report::damage_despite_verdict(&result).is_some() {
+                verdict += &format!(", {}", report::BUT_DAMAGE);
+            }
             let figures = report::compared_by(&result);
             let (hash, events, has_readers) = (result.hash, result.events, result.figures.has_readers);
             Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text })

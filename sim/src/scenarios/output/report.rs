@@ -75,6 +75,9 @@ pub fn summary(result: &RunResult) -> Vec<String> {
         &result.world.checks.not_judged(&result.world.nodes, result.ended),
     ));
     let mut judged = format!("verdict: {}", judged(result));
+    if let Some(damage) = damage_despite(result, &experience) {
+        judged += &format!(", {damage}");
+    }
     let mut reasons = result
         .not_reached
         .iter()
@@ -87,7 +90,25 @@ pub fn summary(result: &RunResult) -> Vec<String> {
     lines
 }
 
-fn damage_lines(result: &RunResult, experience: &Experience) -> Vec<String> {
+/// The words that follow the verdict of a run that has damage, although it has violated and lost nothing.
+pub const BUT_DAMAGE: &str = "but there was damage";
+
+/// Returns a clause with the damage of a run whose verdict is `holds`, or `None` for any other run.
+pub fn damage_despite_verdict(result: &RunResult) -> Option<String> {
+    damage_despite(result, &result.experience())
+}
+
+fn damage_despite(result: &RunResult, experience: &Experience) -> Option<String> {
+    if !result.verdict.holds() || result.unmet.is_some() {
+        return None;
+    }
+    let mut phrases = missed_by_readers(&result.audit);
+    phrases.extend(damage::phrases(result, experience));
+    (!phrases.is_empty()).then(|| format!("{BUT_DAMAGE}: {}", phrases.join("; ")))
+}
+
+/// Returns the lines `damage:` of a summary.
+pub fn damage_lines(result: &RunResult, experience: &Experience) -> Vec<String> {
     damage::lines(result, experience).iter().map(|damage| format!("damage: {damage}")).collect()
 }
 

@@ -204,6 +204,10 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 problem.help(suggestions::RECORDS_STEP)
             } else if suggestions::belongs_in_machines(given, &known) {
                 problem.help(slips::MACHINES)
+            } else if scope == Scope::Condition && suggestions::means_expect_clients(given) {
+                problem.help(suggestions::EXPECT_CLIENTS)
+            } else if meant.is_empty() && matches!(scope, Scope::Step | Scope::Condition) {
+                problem.near_or_list(given, known).help("`trial help verbs` lists all steps and conditions")
             } else if meant.is_empty() {
                 problem.near_or_list(given, known)
             } else {
@@ -382,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_condition_gets_a_suggestion_and_the_valid_names_are_listed_once() {
+    fn an_unknown_condition_gets_the_nearest_name_and_never_the_whole_list() {
         let said = |names: &[&str]| {
             let steps =
                 Vec::from_iter(names.iter().map(|name| format!(r#"{{"expect": {{"{name}": "x"}}}}"#)));
@@ -399,7 +403,8 @@ mod tests {
             assert!(said.contains(&format!("did you mean `{meant}`?")), "{said}");
         }
         let said = said(&["sunny", "cloudy", "windy"]);
-        assert_eq!((said.lines().count(), said.matches("`caught_up`").count()), (3, 1), "{said}");
+        assert_eq!(said.lines().count(), 3, "{said}");
+        assert!(!said.contains("`caught_up`"), "{said}");
     }
 
     #[test]

@@ -133,6 +133,10 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("connect", &["heal"]),
     ("reconnect", &["heal"]),
     ("unpartition", &["heal"]),
+    ("repair", &["heal"]),
+    ("recover", &["restart", "heal"]),
+    ("clog", &["cut"]),
+    ("unclog", &["heal"]),
     ("freeze", &["pause"]),
     ("suspend", &["pause"]),
     ("unfreeze", &["resume"]),
@@ -206,7 +210,14 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("aborted", &["transaction"]),
     ("latency", &["waited"]),
     ("errors", &["metric"]),
-    ("no_send_failed", &["metric"]),
+    ("no_send_failed", &["expect_clients"]),
+    ("read_once", &["expect_clients"]),
+    ("groups_progress", &["expect_clients"]),
+    ("clients", &["expect_clients"]),
+    ("no_damage", &["expect_clients"]),
+    ("available", &["expect_clients"]),
+    ("healthy", &["expect_clients"]),
+    ("progress", &["expect_clients"]),
 ];
 
 /// Suffixes that users mistakenly append to the action of a scenario step, as in `kill_broker`. The target belongs in
@@ -220,6 +231,15 @@ pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
     let own = known.iter().copied().filter(|name| *name == verb);
     let meant = OTHER_NAMES.iter().find(|(other, _)| *other == verb).map_or(&[][..], |(_, meant)| meant);
     own.chain(meant.iter().filter_map(|meant| known.iter().copied().find(|name| name == meant))).collect()
+}
+
+/// The hint for a user who has written a part of the step `expect_clients` as a condition.
+pub const EXPECT_CLIENTS: &str = "this is a step of its own: {\"expect_clients\": \"ok\"}, or with one of \
+    `no-send-failed`, `read-once` and `groups-progress`";
+
+/// Returns whether an unknown condition stands for the step `expect_clients`.
+pub fn means_expect_clients(given: &str) -> bool {
+    !by_other_name(given, &["expect_clients"]).is_empty()
 }
 
 /// Returns the names in `known` that a word of the unknown name `given` stands for, such as `group` for `is_stable`.

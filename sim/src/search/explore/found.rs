@@ -64,7 +64,11 @@ impl Found {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn save(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
-        let text = write(scenario);
+        self.save_text(name, &write(scenario))
+    }
+
+    /// Like [`Found::save`], for a scenario that is already text.
+    pub(crate) fn save_text(&self, name: &str, text: &str) -> Result<PathBuf, Problem> {
         let mut path = self.directory.join(format!("{name}.json"));
         let mut number = 1;
         // Try numbered file names until one is unused or already has this content. Also stop at a file that cannot be
@@ -78,7 +82,7 @@ impl Found {
             number += 1;
             path = self.directory.join(format!("{name}-{number}.json"));
         }
-        write_whole(&path, &text)?;
+        write_whole(&path, text)?;
         Ok(path)
     }
 }

@@ -37,7 +37,7 @@ use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
-use simulator::scenarios::write::write;
+use simulator::scenarios::write::write_with_plain_names;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::executor::Executor;
 use simulator::search::causes::failure::{Failure, names_of};
@@ -80,7 +80,7 @@ pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Pro
 
 /// Checks that the file of a shrunk scenario can be read and is valid, so that no unusable file is written.
 fn read_back(scenario: &Scenario) -> Result<(), Problem> {
-    let parsed = parse(Source::of("the shrunk scenario", &write(scenario)));
+    let parsed = parse(Source::of("the shrunk scenario", &write_with_plain_names(scenario)));
     let valid = parsed.and_then(|parsed| validate(parsed, None, &[]));
     valid.map(drop).map_err(|problem| problem.help("this is a bug in Trial's shrinker; no file was changed"))
 }

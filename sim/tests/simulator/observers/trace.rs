@@ -48,7 +48,10 @@ fn failures_of_unnamed_records_are_summarized() {
 }"#,
     );
     let mut failed = with(&story, "FAILED");
-    assert!(failed.pop().is_some_and(|line| line.contains("all 100 records FAILED")), "{story}");
+    // The summary and the verdict's line both give the total.
+    for _ in 0..2 {
+        assert!(failed.pop().is_some_and(|line| line.contains("all 100 records FAILED")), "{story}");
+    }
     // The output may report the failed records on two lines: one for records that the producer never sent, and one for
     // records whose outcome is unknown. Add up the counts from both.
     let records = |line: &&str| line.split_once(" records FAILED")?.0.rsplit_once(' ')?.1.parse::<u32>().ok();

@@ -74,6 +74,15 @@ impl Consumed {
         all.fold((0, 0), |(once, again), reads| (once + reads.once.len(), again + reads.again.len()))
     }
 
+    /// Returns the number of distinct records of a partition that `poll` has returned to a reader, or to any.
+    pub(crate) fn distinct_in(&self, partition: TopicPartition, reader: Option<&Reader>) -> u64 {
+        let Some(reads) = self.of(partition) else { return 0 };
+        match reader {
+            Some(reader) => reads.by_reader.get(reader).map_or(0, Spans::len),
+            None => reads.once.len(),
+        }
+    }
+
     pub(super) fn of(&self, partition: TopicPartition) -> Option<&Reads> {
         self.partitions.get(&partition)
     }

@@ -39,7 +39,9 @@ pub const ALLOW: &str = "if the step is meant to have no effect, add `\"allow_no
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
     let whole = EffectContext::of(scenario, names, eras);
     check_subscribe_or_assign(&whole)?;
-    check_result_names(&whole)?;
+    for (index, step) in scenario.steps.iter().enumerate() {
+        check_result_names(step, names, &Path::default().key("steps").index(index))?;
+    }
     match first_step_without_effect(scenario, names, eras) {
         Some(found) if !gets_its_violation(scenario) => Err(found),
         _ => Ok(()),
@@ -91,14 +93,7 @@ impl<'a> EffectContext<'a> {
         let mut subscribers: BTreeSet<&str> =
             of_entries.map(|client| client.name.as_str()).collect_btree_set();
         for (step, _) in &steps {
-            match step.bare() {
-                Step::Subscribe(subscribe) => subscribers.extend(subscribe.by.0.iter().map(String::as_str)),
-                Step::ShareSubscribe(subscribe) => {
-                    subscribers.extend(subscribe.by.0.iter().map(String::as_str))
-                }
-                Step::Transform(transform) => subscribers.extend(transform.by.names()),
-                _ => {}
-            }
+            subscribers.extend(step.subscribers());
         }
         EffectContext { scenario, names, eras, steps, subscribers }
     }
@@ -107,6 +102,18 @@ impl<'a> EffectContext<'a> {
     /// can give individual brokers a different release.
     pub fn releases(&self, era: &Era) -> impl Iterator<Item = Release> {
         self.names.brokers.iter().map(|broker| of_node(self.scenario, era, &broker.name).release)
+    }
+}
+
+impl Step {
+    /// Returns the consumers that this step makes subscribe, not counting the steps inside a `when`.
+    pub(super) fn subscribers(&self) -> Vec<&str> {
+        match self.bare() {
+            Step::Subscribe(subscribe) => subscribe.by.0.iter().map(String::as_str).collect(),
+            Step::ShareSubscribe(subscribe) => subscribe.by.0.iter().map(String::as_str).collect(),
+            Step::Transform(transform) => transform.by.names().collect(),
+            _ => Vec::new(),
+        }
     }
 }
 
@@ -167,29 +174,29 @@ fn check_subscribe_or_assign(whole: &EffectContext<'_>) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that each `results` condition in a scenario names a record that the scenario produces. A `results` condition
+/// Checks that each `results` condition in a step names a record that the scenario produces. A `results` condition
 /// asserts how many times a consumer group processed a record. With a misspelled record name, the assertion "0 times"
 /// would always pass.
-fn check_result_names(whole: &EffectContext<'_>) -> Result<(), Found> {
-    let keys = whole.steps.iter().filter_map(|(step, _)| match step.bare() {
-        Step::Produce(produce) => produce.key.as_deref(),
-        _ => None,
-    });
-    let known: BTreeSet<&str> = keys.chain(whole.names.values.iter().map(String::as_str)).collect_btree_set();
-    for (step, path) in &whole.steps {
-        let mut conditions: Vec<&Condition> = step.conditions().iter().collect();
-        while let Some(condition) = conditions.pop() {
-            match condition {
-                Condition::All(all) | Condition::Any(all) => conditions.extend(all),
-                Condition::Not(one) => conditions.push(one),
-                Condition::InEra(table) => conditions.extend(table.0.iter().flat_map(|(_, all)| &all.0)),
-                Condition::Results(results) if !known.contains(results.of.as_str()) => {
-                    let key_or_value = &results.of;
-                    let problem = Problem::new(format!("no record has the key or value `{key_or_value}`"));
-                    return Err((path.clone(), problem.near_or_list(&results.of, known)));
-                }
-                _ => {}
+pub(super) fn check_result_names(step: &Step, names: &Names, path: &Path) -> Result<(), Found> {
+    let mut conditions: Vec<&Condition> = step.conditions().iter().collect();
+    while let Some(condition) = conditions.pop() {
+        match condition {
+            Condition::All(all) | Condition::Any(all) => conditions.extend(all),
+            Condition::Not(one) => conditions.push(one),
+            Condition::InEra(table) => conditions.extend(table.0.iter().flat_map(|(_, all)| &all.0)),
+            Condition::Results(results)
+                if !names.keys.contains(&results.of) && !names.values.contains(&results.of) =>
+            {
+                let problem = Problem::new(format!("no record has the key or value `{}`", results.of));
+                let known = names.keys.union(&names.values).map(String::as_str);
+                return Err((path.clone(), problem.near_or_list(&results.of, known)));
             }
+            _ => {}
+        }
+    }
+    if let Step::When(when) = step.bare() {
+        for (index, nested) in when.steps.iter().enumerate() {
+            check_result_names(nested, names, &path.key("when").key("do").index(index))?;
         }
     }
     Ok(())

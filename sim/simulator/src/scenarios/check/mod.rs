@@ -15,6 +15,7 @@ pub(in crate::scenarios) mod members;
 pub(in crate::scenarios) mod mentions;
 pub mod mistakes;
 pub mod names;
+pub(in crate::scenarios) mod next_step;
 mod notes;
 pub mod order;
 pub(in crate::scenarios) mod posted;

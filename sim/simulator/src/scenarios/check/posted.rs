@@ -101,7 +101,7 @@ fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSe
     }
     destinations::resolve(&mut scenario.steps, &names);
     steps::check(scenario, &names)?;
-    size::check(scenario, &names)?;
+    size::totals(scenario, &names)?;
     worlds::check(scenario, &names, era)?;
     let (mut unused, mut known) = (BTreeSet::new(), BTreeSet::new());
     settings::check(scenario, &names, era, &mut unused)?;

@@ -14,6 +14,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::syntax::slips;
+use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Setting, Table};
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConfigProblem};
 use kafka::config::{ConsumerConfig, LogDirsConfig, ProducerConfig, TopicConfig};
@@ -363,5 +364,40 @@ impl SettingsCheck<'_> {
     /// Validates the topic and broker settings that these scenario steps set.
     pub fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.settings(self, &path.index(index)))
+    }
+}
+
+/// The state of a [`SettingsCheck`] between two steps that are validated separately.
+#[derive(Clone)]
+pub(super) struct LaterSettings {
+    era: Era,
+    defaults: TopicConfig,
+    deployments: Deployments,
+    /// The settings in the steps that have no effect in the simulation.
+    pub unused: BTreeSet<String>,
+}
+
+impl LaterSettings {
+    /// Returns the state before the first step of a scenario, in its first release.
+    pub fn of(ready: &ValidScenario) -> LaterSettings {
+        let broker = &ready.names.brokers[0];
+        let era = of_node(ready.scenario(), &ready.eras[0], &broker.name);
+        let config = BrokerConfigs::default().of(ready.scenario(), &era, &broker.name, BrokerId(broker.id));
+        let defaults = config.expect("the scenario is valid").topic_defaults;
+        LaterSettings { era, defaults, deployments: Deployments::default(), unused: BTreeSet::new() }
+    }
+
+    /// Validates the settings that a step sets.
+    pub fn check(&mut self, step: &Step, start: Start<'_>, path: &Path) -> Result<(), Found> {
+        let mut check = SettingsCheck {
+            check: Check { base: start.era, unused: &mut self.unused },
+            era: self.era.clone(),
+            defaults: self.defaults.clone(),
+            start,
+            deployments: std::mem::take(&mut self.deployments),
+        };
+        let result = step.settings(&mut check, path);
+        self.deployments = check.deployments;
+        result
     }
 }

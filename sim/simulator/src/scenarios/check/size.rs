@@ -16,7 +16,7 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 /// The running totals of partitions, replicas, records and bytes in a scenario.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Size {
     partitions: u64,
     replicas: u64,
@@ -40,7 +40,7 @@ fn zero_interval(settings: &Table<Setting>) -> Option<&'static str> {
 ///
 /// # Errors
 /// If a total exceeds its limit. The error points to the entry or step of the scenario file that exceeded it.
-pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
+pub fn totals(scenario: &Scenario, names: &Names) -> Result<Size, Found> {
     let cluster = Path::default().key("cluster");
     if names.clients.len() > CLIENTS {
         let client_count = names.clients.len();
@@ -65,7 +65,8 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     for (topic, spec) in &scenario.cluster.topics.0 {
         size.topic(&names.declared_topic(topic, spec), &cluster.key("topics").key(topic))?;
     }
-    size.steps(&scenario.steps, names, &Path::default().key("steps"))
+    size.steps(&scenario.steps, names, &Path::default().key("steps"))?;
+    Ok(size)
 }
 
 /// Adds the partitions of `__consumer_offsets` and `__transaction_state`, as the brokers would create them.

@@ -35,10 +35,10 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
     for (index, step) in steps.iter().enumerate() {
         let path = path.index(index);
         if in_trigger && step.kind() == Kind::Time {
-            let problem = Problem::new(
-                "`run_for`, `run_until` and `skip` are not allowed in `when`: all steps in its `do` list \
-                     run at the same instant",
-            );
+            let problem = Problem::new(format!(
+                "`{}` is not allowed in `when`: all steps in its `do` list run at the same instant",
+                step.verb()
+            ));
             return Err((path, problem.help("put the steps that advance time after the `when` step")));
         }
         if in_trigger && step.waits() {
@@ -61,7 +61,8 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
     Ok(())
 }
 
-fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
+/// Validates one step at the top level of a scenario.
+pub(super) fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
     if matches!(step, Step::MayMiss(_)) && step.kind() == Kind::Words {
         let problem = Problem::new(
             "`allow_no_effect` (or `may_miss`) cannot be used with `say`, `ask`, `answer` or `expect`",

@@ -168,7 +168,7 @@ fn validate_for(
         let all = mistakes::all((*scenario).clone(), first, |others| steps::check(others, &names));
         Problem::first_of(all.into_iter().map(fail))
     })?;
-    size::check(&scenario, &names).map_err(fail)?;
+    size::totals(&scenario, &names).map_err(fail)?;
     // Reject a scenario file with a step that cannot have an effect on the cluster. Skip this check for scenarios that
     // a program generated, which are recognised by their empty source text.
     if !parsed.source.text.is_empty() {
@@ -189,7 +189,7 @@ fn validate_for(
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);
         given::apply(&mut changed, &mut names, given, &run)?;
         check_changed(&changed, &mut names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
-        size::check(&changed, &names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
+        size::totals(&changed, &names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
         for era in run {
             // The file's own settings have already passed this check, so an error here is caused by `--set` on the
             // command line. Report the error without a position in the scenario file.

@@ -269,7 +269,7 @@ fn clients(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     Ok(())
 }
 
-fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> Result<(), Found> {
+pub(super) fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> Result<(), Found> {
     for (index, step) in all.iter().enumerate() {
         let (path, word) = (path.index(index), step.verb());
         let (cluster, place) = (Cluster { era, has_quorum, word }, path.key(word));

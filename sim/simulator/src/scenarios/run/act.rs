@@ -8,6 +8,7 @@ use super::observe::ClusterView;
 use super::{Runner, Stop};
 use crate::base::nodes::Status;
 use crate::engine::kernel::machine::Machine;
+use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use crate::scenarios::step::Step;
@@ -42,6 +43,11 @@ impl Runner<'_> {
         self.world.recorder.step(now, text);
     }
 
+    /// Returns the names that the scenario defines, with those of the steps that the run has received since.
+    pub fn names(&self) -> &Names {
+        self.extended_names.as_ref().unwrap_or(&self.ready.names)
+    }
+
     /// Returns a read-only view of the simulated cluster.
     pub fn observed(&self) -> ClusterView<'_> {
         ClusterView(&self.world)
@@ -58,8 +64,7 @@ impl Runner<'_> {
         let nodes = &self.world.nodes;
         let by_name = |role: Role| match self.who(&role).map(|node| nodes.slot(node)) {
             Some(slot)
-                if slot.life == 0
-                    && self.ready.names.added_brokers.iter().any(|it| *it.name == *slot.name) =>
+                if slot.life == 0 && self.names().added_brokers.iter().any(|it| *it.name == *slot.name) =>
             {
                 None
             }
@@ -67,7 +72,7 @@ impl Runner<'_> {
             None => Some(role),
         };
         let mut each: Vec<Role> = Vec::new();
-        for role in self.ready.names.each_node(several)?.into_iter().filter_map(by_name) {
+        for role in self.names().each_node(several)?.into_iter().filter_map(by_name) {
             if !each.contains(&role) {
                 each.push(role);
             }
@@ -124,8 +129,7 @@ impl Runner<'_> {
     /// Returns the node of the client that performs the scenario step `at`, such as the producer for a step that sends
     /// records. Returns `None` if there is no such node.
     pub fn doer(&self, at: &At<'_>) -> Option<NodeId> {
-        let names = self.extended_names.as_ref().unwrap_or(&self.ready.names);
-        self.world.nodes.find(names.doers.of(&at.argument))
+        self.world.nodes.find(self.names().doers.of(&at.argument))
     }
 
     /// Returns the node of the client that executes the step. Fails if the client is down.

@@ -264,6 +264,7 @@ impl Fork {
             forks: Vec::new(),
             live: None,
             extended_names: None,
+            received: None,
         }
     }
 }

@@ -34,6 +34,8 @@ pub struct Applications {
     behaviours: SortedMap<NodeId, Arc<ApplicationBehaviour>>,
     /// The subscription of each consumer.
     pub subscribed: SortedMap<NodeId, MemberCommand>,
+    /// What each consumer was last told to read. It stays when the consumer is closed or killed.
+    pub(super) intended: SortedMap<NodeId, Intended>,
     /// The subscription of each share consumer.
     pub(in crate::scenarios) shared: SortedMap<NodeId, kafka::share::ShareCommand>,
     /// For each consumer with a `group.id` that uses manual assignment (`assign()`): its partitions, and the position
@@ -55,6 +57,26 @@ pub struct Applications {
     pub resumed: BTreeSet<NodeId>,
     /// For each transactional id: the producer id and epoch of its prepared transaction, and its number in the ledger.
     pub prepared: SortedMap<Arc<str>, ((i64, i16), usize)>,
+}
+
+/// The partitions that the application of a consumer has asked for.
+#[derive(Clone, Debug)]
+pub(super) enum Intended {
+    Subscription(MemberCommand),
+    Assignment(Vec<TopicPartition>),
+}
+
+impl Intended {
+    pub fn includes(&self, partition: TopicPartition) -> bool {
+        match self {
+            Intended::Subscription(MemberCommand::Subscribe(topics)) => topics.contains(&partition.topic),
+            Intended::Subscription(MemberCommand::SubscribeToPattern(pattern)) => {
+                pattern.matches(partition.topic)
+            }
+            Intended::Subscription(other) => unreachable!("{other:?} is not a subscription"),
+            Intended::Assignment(partitions) => partitions.contains(&partition),
+        }
+    }
 }
 
 impl Applications {
@@ -113,11 +135,14 @@ impl Runner<'_> {
     pub fn subscribe(&mut self, node: NodeId, command: MemberCommand) {
         self.applications.away.remove(&node);
         self.applications.subscribed.insert(node, command.clone());
+        self.applications.intended.insert(node, Intended::Subscription(command.clone()));
         self.command_member(node, command);
     }
 
     /// Assigns partitions to a consumer manually.
     pub fn assign(&mut self, node: NodeId, partitions: Vec<(TopicPartition, StartAt)>) {
+        let assignment = partitions.iter().map(|(partition, _)| *partition).collect();
+        self.applications.intended.insert(node, Intended::Assignment(assignment));
         let name = self.world.nodes.name(node);
         let client = self.ready.names.clients.iter().find(|client| client.name == name);
         if client.is_some_and(|client| client.spec.settings.get("group.id").is_some()) {

@@ -23,7 +23,9 @@ mod backlog;
 pub(in crate::scenarios) mod boot;
 pub mod budget;
 pub mod calls;
+pub(in crate::scenarios) mod client_outcome;
 pub mod compare;
+pub mod driven;
 mod elsewhere;
 mod entry;
 pub mod exceptions;
@@ -174,7 +176,9 @@ pub struct Runner<'a> {
     /// The state that only a run for real clients has.
     live: Option<live::Live<'a>>,
     /// In a run that receives further steps, the names that the scenario and those steps define.
-    extended_names: Option<Names>,
+    pub(in crate::scenarios) extended_names: Option<Names>,
+    /// In the run of a Rust test, the records that each consumer has received.
+    received: Option<driven::received::Received>,
 }
 
 impl<'a> Runner<'a> {
@@ -242,6 +246,7 @@ impl<'a> Runner<'a> {
             forks: Vec::new(),
             live: None,
             extended_names: None,
+            received: None,
         }
     }
 
@@ -460,6 +465,9 @@ impl<'a> Runner<'a> {
         for (node, delivery) in self.world.deliveries() {
             if self.reads_wanted {
                 self.sends.on_delivery(*node, delivery);
+            }
+            if let Some(received) = &mut self.received {
+                received.on_delivery(*node, delivery);
             }
             if let Some(feed) = self.live.as_mut().and_then(|live| live.feed.as_mut()) {
                 feed.on_delivery(*node, delivery);

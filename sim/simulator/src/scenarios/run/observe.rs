@@ -16,6 +16,7 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, ControllerEpoch, DirectoryId, NodeId, TopicPartition, ZkVersion};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::inspect;
+use kafka::log::records::Record;
 use kafka::raft::Voter;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
@@ -288,11 +289,7 @@ impl<'a> ClusterView<'a> {
                 epoch => format!("@{epoch}"),
             };
             for record in batch.records().map_while(Result::ok) {
-                let name = match (record.key.as_deref().and_then(record_name::own), &record.value) {
-                    (Some(key), None) => Some(format!("tombstone({key})")),
-                    (_, value) => value.as_deref().and_then(record_name::own).map(str::to_owned),
-                };
-                cells.push(format!("{}{epoch}", name.unwrap_or_else(|| format!("#{}", record.offset))));
+                cells.push(format!("{}{epoch}", record_label(&record)));
             }
         }
         cells
@@ -324,6 +321,15 @@ impl<'a> ClusterView<'a> {
         }
         found
     }
+}
+
+/// Returns the text by which a list of records shows one: its value, `tombstone(KEY)`, or else `#` and its offset.
+pub fn record_label(record: &Record) -> String {
+    let name = match (record.key.as_deref().and_then(record_name::own), &record.value) {
+        (Some(key), None) => Some(format!("tombstone({key})")),
+        (_, value) => value.as_deref().and_then(record_name::own).map(str::to_owned),
+    };
+    name.unwrap_or_else(|| format!("#{}", record.offset))
 }
 
 /// Returns the names of the segment files from which a running broker serves fetches. These are normally the `.log`

@@ -23,16 +23,8 @@ impl Runner<'_> {
         named.chain(waits).collect()
     }
 
-    /// Determines what happened to every record and which correctness properties were violated, and builds the result
-    /// of the run.
-    pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
-        self.world.kernel.turns_to(Category::Audit);
-        let (unmet, is_cut) = match stopped {
-            Some(Stop::Unmet(unmet)) => (Some(unmet), false),
-            Some(Stop::Enough) => (None, true),
-            Some(Stop::Bad(_)) => unreachable!("an aborted run has no result"),
-            None => (None, false),
-        };
+    /// Determines what has happened to every record. The run cannot continue afterwards.
+    pub(super) fn audit(&mut self) -> Audit {
         let mut under_way = Vec::new();
         self.world.under_way(&mut |request| {
             if let Request::Produce(produce) = request
@@ -55,9 +47,30 @@ impl Runner<'_> {
         };
         self.world.checks.consumed = consumed;
         audit.never_sent = self.never_sent();
-        let (at, event) = (self.world.now(), EventId(self.world.events()));
         audit.deleted_unread = self.world.checks.deleted_unread(&audit, &self.world.nodes);
         audit.missed_tombstones = self.world.checks.missed_tombstones(&self.world.nodes);
+        audit
+    }
+
+    /// Corrects the ledger where the audit has found that a `send()` call was matched with the batch of another.
+    pub(super) fn forget_mistaken_batches(&mut self, audit: &Audit) {
+        for send in audit.mistaken_for_others() {
+            self.world.checks.ledger.forget_batch(send);
+        }
+    }
+
+    /// Determines what happened to every record and which correctness properties were violated, and builds the result
+    /// of the run.
+    pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
+        self.world.kernel.turns_to(Category::Audit);
+        let (unmet, is_cut) = match stopped {
+            Some(Stop::Unmet(unmet)) => (Some(unmet), false),
+            Some(Stop::Enough) => (None, true),
+            Some(Stop::Bad(_)) => unreachable!("an aborted run has no result"),
+            None => (None, false),
+        };
+        let mut audit = self.audit();
+        let (at, event) = (self.world.now(), EventId(self.world.events()));
         // Only the table of a story names the readers that have skipped a record.
         if self.world.recorder.is_on() {
             audit.skipped_by = Experience::of(&self.world, &audit).readers_by_skipped_send();
@@ -68,9 +81,7 @@ impl Runner<'_> {
             self.world.check_derived_state(event);
             self.world.checks.finish(at, event, &self.world.nodes, &audit);
         }
-        for send in audit.mistaken_for_others() {
-            self.world.checks.ledger.forget_batch(send);
-        }
+        self.forget_mistaken_batches(&audit);
         self.record_violations();
         self.world.recorder.finish();
         let violations = self.world.checks.violations().to_vec();

@@ -14,6 +14,7 @@ use crate::scenarios::check::deployments::{client_node, client_settings};
 use crate::scenarios::cluster::{Controllers, JournalWord};
 use crate::scenarios::eras::{has_quorum, of_node};
 use crate::scenarios::file::Scenario;
+use crate::scenarios::names::Names;
 use crate::scenarios::settings::BrokerConfigs;
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Setting, WrittenBack};
@@ -54,8 +55,12 @@ pub(in crate::scenarios) fn formatted_features(scenario: &Scenario) -> features:
 
 /// Builds the specification of a scenario's simulated cluster for the given Kafka release (`era`).
 pub fn plan(ready: &ValidScenario, era: &Era) -> ClusterPlan {
+    plan_with(ready.scenario(), &ready.names, era)
+}
+
+/// Like [`plan`], with the nodes in `names`. These can include brokers that later steps of a Rust test add.
+pub(in crate::scenarios) fn plan_with(scenario: &Scenario, names: &Names, era: &Era) -> ClusterPlan {
     const CHECKED: &str = "the scenario's settings are valid, because they were checked before the run";
-    let scenario = ready.scenario();
     let node = |name: &str, kind: NodeKind, starts_at: Time| NodeSpec {
         name: name.to_owned(),
         era: of_node(scenario, era, name),
@@ -67,7 +72,7 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> ClusterPlan {
     let mut nodes = vec![node("zookeeper", NodeKind::ZooKeeper, zookeeper_starts)];
     let first = scenario.cluster.first_to_start();
     let mut configs = BrokerConfigs::default();
-    for broker in &ready.names.brokers {
+    for broker in &names.brokers {
         let own = of_node(scenario, era, &broker.name);
         let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
         let starts_at = if broker.name == first { CONTROLLER_STARTS } else { BROKERS_START };
@@ -77,7 +82,7 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> ClusterPlan {
     }
     let operator = NodeId(nodes.len() as u16);
     nodes.push(node("operator", NodeKind::Operator, OTHERS_START));
-    for client in &ready.names.clients {
+    for client in &names.clients {
         let own = of_node(scenario, era, &client.name);
         let kind = client_node(client, &own, &client_settings(client)).expect(CHECKED);
         nodes.push(node(
@@ -87,13 +92,13 @@ pub fn plan(ready: &ValidScenario, era: &Era) -> ClusterPlan {
         ));
     }
     if has_quorum {
-        for name in &ready.names.controllers {
+        for name in &names.controllers {
             let id = BrokerId(Controllers::id(name).expect("names of controllers are checked when read"));
             let config = configs.of(scenario, &of_node(scenario, era, name), name, id).expect(CHECKED);
             nodes.push(node(name, NodeKind::Controller(id, Box::new(config)), CONTROLLER_STARTS));
         }
     }
-    for broker in &ready.names.added_brokers {
+    for broker in &names.added_brokers {
         let own = of_node(scenario, era, &broker.name);
         let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
         nodes.push(node(&broker.name, NodeKind::Broker(Box::new(config)), Time::NEVER));

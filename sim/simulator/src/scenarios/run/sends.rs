@@ -295,6 +295,11 @@ impl Sends {
         })
     }
 
+    /// Returns the producer that has last sent the record with this value.
+    pub(super) fn producer_of(&self, value: &str) -> Option<NodeId> {
+        Some(self.named.get(self.by_name.get(value)?)?.by)
+    }
+
     /// Returns the records that the scenario should have sent, but that never reached a producer. This happens if the
     /// producer is down, or if the run ends first. Each entry is the producer's node and the record's value. Records
     /// with generated values are not included.

@@ -122,13 +122,15 @@ struct Miss {
     path: Path,
     what: String,
     instead: Vec<String>,
+    /// Whether the step was a transactional call that has thrown `IllegalStateException`.
+    is_illegal_call: bool,
 }
 
 impl Miss {
     fn new(path: &Path, verb: &str, why: &str) -> Miss {
         let scenario_step = Scope::Step.plain(verb);
         let what = format!("`{scenario_step}` had no effect: {why}");
-        Miss { path: path.clone(), what, instead: Vec::new() }
+        Miss { path: path.clone(), what, instead: Vec::new(), is_illegal_call: false }
     }
 }
 
@@ -136,6 +138,11 @@ impl EffectTracker {
     /// Records that the step at `path` stands for `count` steps. It has an effect if one of them has.
     pub fn stands_for(&mut self, path: &Path, count: usize) {
         self.several.push((path.clone(), count));
+    }
+
+    /// Accepts the calls that have thrown `IllegalStateException`, for a test that has since asked for that result.
+    pub(super) fn accept_illegal_calls(&mut self) {
+        self.missed.retain(|miss| !miss.is_illegal_call);
     }
 
     /// Keeps one miss for a step that had no effect on any of its nodes, and none for a step that had one.
@@ -202,7 +209,7 @@ impl EffectTracker {
                     && *result == Err(ClientError::IllegalState)
                 {
                     let why = "the producer threw IllegalStateException, because the call is invalid in its current state";
-                    self.missed.push(Miss::new(&path, verb, why));
+                    self.missed.push(Miss { is_illegal_call: true, ..Miss::new(&path, verb, why) });
                 }
             }
             _ => {}
@@ -344,10 +351,9 @@ impl Runner<'_> {
         }
     }
 
-    /// Reports every scenario step that has had no effect on the cluster by the end of the run. Called after the last
-    /// step.
-    pub(super) fn conclude(&mut self) -> Result<(), Stop> {
-        let Some(mut tracker) = self.tracker.take() else { return Ok(()) };
+    /// Ends the tracking of effects, and returns each step that has had none, with its path.
+    pub(super) fn steps_without_effect(&mut self) -> Vec<(Path, Unmet)> {
+        let Some(mut tracker) = self.tracker.take() else { return Vec::new() };
         self.check_ended(&mut tracker, |_| true);
         for (_, order) in &self.orders {
             if let Order::Background { path, verb, .. } = order {
@@ -364,10 +370,19 @@ impl Runner<'_> {
         tracker.combine_misses();
         let positions = &self.ready.parsed.positions;
         tracker.missed.shared_sort_by_key(|miss| positions.find(&miss.path).start);
-        let missed = tracker.missed.into_iter();
-        let mut missed: Vec<Unmet> = missed
-            .map(|Miss { path, what, instead }| Unmet { what, instead, place: self.place(&path) })
-            .collect();
+        let mut steps = Vec::new();
+        for Miss { path, what, instead, .. } in tracker.missed {
+            let unmet = Unmet { what, instead, place: self.place(&path) };
+            steps.push((path, unmet));
+        }
+        steps
+    }
+
+    /// Reports every scenario step that has had no effect on the cluster by the end of the run. Called after the last
+    /// step.
+    pub(super) fn conclude(&mut self) -> Result<(), Stop> {
+        let mut missed: Vec<Unmet> =
+            self.steps_without_effect().into_iter().map(|(_, unmet)| unmet).collect();
         if self.regardless || self.ready.is_changed {
             for Unmet { what: problem, .. } in &missed {
                 let text = format!("An expectation of the scenario was not met: {problem}.");

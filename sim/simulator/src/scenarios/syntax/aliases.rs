@@ -2,13 +2,13 @@
 //! name `may_miss`. In identifiers, `plain` means the alias.
 //!
 //! A file may use either name of a keyword. The parser converts an alias to the original name, so the rest of Trial
-//! sees only original names. Trial also writes the original names, because other programs read its files. Help texts
-//! and error messages show the aliases. For the aliases of release-dependent Kafka behaviours, see
-//! [`kafka::rules::plain_name`].
+//! sees only original names. Help texts, error messages and the files that are written for people have the aliases.
+//! Found plans and saved failures keep the original names, because other programs read them. For the aliases of rules,
+//! see [`kafka::rules::plain_name`].
 
 use kafka::rules::plain_name;
 use serde::de::Error;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 /// The part of a scenario file in which a keyword is valid.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -70,6 +70,89 @@ impl Scope {
 /// can have aliases, and so can the names of Kafka behaviours that differ between releases.
 pub fn is_plain_name(word: &str, original: &str) -> bool {
     plain_name(original) == Some(word) || ALIASES.iter().any(|alias| alias.1 == original && alias.2 == word)
+}
+
+/// Replaces each original name in the JSON object of a scenario file with its alias. The names of topics, clients and
+/// records are left alone, even if they equal a keyword.
+pub fn use_plain_names(file: &mut Map<String, Value>) {
+    rename_keys(file, &|key| Scope::File.plain(key));
+    for (key, value) in file {
+        match key.as_str() {
+            "steps" => each(value, &plain_step),
+            "rules" => plain_rules(value),
+            "what_if" => {
+                each(value, &|variation| variation.get_mut("rules").into_iter().for_each(plain_rules))
+            }
+            "read" => each(value, &|source| rename_word(source, &plain_rule)),
+            _ => {}
+        }
+    }
+}
+
+fn plain_rule(name: &str) -> &str {
+    plain_name(name).unwrap_or(name)
+}
+
+fn plain_rules(rules: &mut Value) {
+    if let Value::Object(rules) = rules {
+        rename_keys(rules, &plain_rule);
+    }
+}
+
+fn plain_step(step: &mut Value) {
+    let Value::Object(entries) = step else { return };
+    rename_keys(entries, &|key| Scope::Step.plain(key));
+    for (verb, argument) in entries {
+        match verb.as_str() {
+            "run_until" | "when" | "expect" => each(argument, &plain_condition),
+            "show" => {
+                if let Some(rules) = argument.get_mut("rules") {
+                    each(rules, &|rule| rename_word(rule, &plain_rule));
+                }
+            }
+            "disk" => {
+                if let Some(fault) = argument.get_mut("fault") {
+                    rename_word(fault, &|word| Scope::Fault.plain(word));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Also takes the argument of `when`, which has a condition and the steps in `do`.
+fn plain_condition(condition: &mut Value) {
+    let Value::Object(entries) = condition else { return };
+    rename_keys(entries, &|key| Scope::Condition.plain(key));
+    for (name, argument) in entries {
+        match (name.as_str(), argument) {
+            ("all" | "any" | "not", conditions) => each(conditions, &plain_condition),
+            ("in_era", Value::Object(by_release)) => {
+                by_release.values_mut().for_each(|conditions| each(conditions, &plain_condition));
+            }
+            ("do", steps) => each(steps, &plain_step),
+            _ => {}
+        }
+    }
+}
+
+/// Calls `change` for each element of a list, or for a value that stands for a list of one.
+fn each(values: &mut Value, change: &dyn Fn(&mut Value)) {
+    match values {
+        Value::Array(all) => all.iter_mut().for_each(change),
+        one => change(one),
+    }
+}
+
+fn rename_keys(entries: &mut Map<String, Value>, rename: &dyn Fn(&str) -> &str) {
+    *entries =
+        std::mem::take(entries).into_iter().map(|(key, value)| (rename(&key).to_owned(), value)).collect();
+}
+
+fn rename_word(value: &mut Value, rename: &dyn Fn(&str) -> &str) {
+    if let Value::String(word) = value {
+        *word = rename(word).to_owned();
+    }
 }
 
 /// Converts aliases among the keys of one JSON object to their original names.

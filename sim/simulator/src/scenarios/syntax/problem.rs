@@ -6,6 +6,7 @@
 use crate::observers::trace::layout::wrapped;
 use crate::scenarios::source::Source;
 use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteDiagnostic, NamedSource, Report};
+use std::cmp::Reverse;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -42,8 +43,8 @@ pub struct Place {
 const LONGEST_LINE: usize = 200;
 /// The maximum width of an error message, in characters.
 const WIDTH: usize = 110;
-/// The beginning of a help line that lists all valid names.
-const VALID_NAMES: &str = "expected one of";
+/// The most valid names that an error lists. Of more, it names only the nearest.
+const MOST_LISTED: usize = 5;
 
 impl Problem {
     /// Creates an input error that has no position in a file.
@@ -76,8 +77,7 @@ impl Problem {
         self
     }
 
-    /// Combines several input errors: returns the first one, with the others attached in `more`. Of several errors with
-    /// the same list of valid names, only the first keeps that list.
+    /// Combines several input errors: returns the first one, with the others attached in `more`.
     ///
     /// # Panics
     /// If `problems` is empty.
@@ -85,27 +85,15 @@ impl Problem {
     pub fn first_of(problems: impl IntoIterator<Item = Problem>) -> Problem {
         let mut problems = problems.into_iter();
         let first = problems.next().expect("there is at least one problem");
-        let mut earlier_help = first.help.clone();
-        let mut more = Vec::new();
-        for mut problem in problems {
-            problem.help.retain(|help| !(help.starts_with(VALID_NAMES) && earlier_help.contains(help)));
-            earlier_help.extend(problem.help.iter().cloned());
-            more.push(problem);
-        }
-        Problem { more: more.into(), ..first }
+        Problem { more: problems.collect(), ..first }
     }
 
-    /// Adds advice to an error message about the unknown name `given`. The advice suggests the most similar name in
-    /// `known`, or lists all names in `known` if none is similar.
+    /// Adds the nearest name in `known` to an error about the unknown name `given`, or all of them if they are few.
     #[must_use]
     #[doc(hidden)]
     pub fn near_or_list<'a>(self, given: &str, known: impl IntoIterator<Item = &'a str>) -> Problem {
         let known: Vec<&str> = known.into_iter().collect();
-        match near(given, known.iter().copied()) {
-            Some(similar_name) => self.help(format!("did you mean `{similar_name}`?")),
-            None if known.is_empty() => self,
-            None => self.help(format!("{VALID_NAMES} {}", list(&known))),
-        }
+        if known.is_empty() { self } else { self.help(advice(given, &known)) }
     }
 
     /// Formats this error in the user's input as a message for the terminal, with a trailing newline.
@@ -186,6 +174,35 @@ pub fn near<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Option
         .filter(|(distance, name)| *distance <= name.chars().count().max(3) / 3)
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, name)| name)
+}
+
+/// Returns the advice for the unknown name `given`: the name in `known` of which it is a misspelling, or else the
+/// nearest one. A choice among only a few names is spelled out instead.
+fn advice(given: &str, known: &[&str]) -> String {
+    if let Some(similar) = near(given, known.iter().copied()) {
+        return format!("did you mean `{similar}`?");
+    }
+    match nearest(given, known) {
+        Some(nearest) if known.len() > MOST_LISTED => {
+            format!("the nearest of the {} valid names is `{nearest}`", known.len())
+        }
+        _ => format!("expected one of {}", list(known)),
+    }
+}
+
+/// Returns the known name that has the most in common with `given`, however little that is. Of two such names, it
+/// returns the one with the smaller edit distance.
+fn nearest<'a>(given: &str, known: &[&'a str]) -> Option<&'a str> {
+    /// The most characters of `given` that are compared, because the edit distance is costly for a long text.
+    const MOST_COMPARED: usize = 80;
+    let given: String = given.to_lowercase().chars().take(MOST_COMPARED).collect();
+    let rank = |name: &&str| {
+        let name = name.to_lowercase();
+        // This measure counts shared pairs of letters, so it finds a name with the same words in another order.
+        let thousandths_shared = (strsim::sorensen_dice(&given, &name) * 1000.0) as u32;
+        (Reverse(thousandths_shared), strsim::damerau_levenshtein(&given, &name))
+    };
+    known.iter().copied().min_by_key(rank)
 }
 
 /// Formats names as a list: `a`, `b`, `c`.

@@ -15,9 +15,16 @@ use serde_json::{Map, Value};
 const WIDTH: usize = 120;
 
 /// Returns the text of a scenario file, which parses to an equal scenario. Control characters are written as JSON
-/// escapes.
+/// escapes. Keywords have their original names, because programs read the plans that a search has found.
 pub fn write(scenario: &Scenario) -> String {
     harmless_page(&layout(&entries(scenario)), false).into_owned()
+}
+
+/// Like [`write`](fn@write), but with the names that the manual uses, for a file that people read and keep.
+pub fn write_with_plain_names(scenario: &Scenario) -> String {
+    let mut entries = entries(scenario);
+    super::aliases::use_plain_names(&mut entries);
+    harmless_page(&layout(&entries), false).into_owned()
 }
 
 /// Formats a scenario as the text of a scenario file, but omits the `format` key (the version of the file format).

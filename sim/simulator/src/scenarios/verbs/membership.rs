@@ -132,7 +132,7 @@ fn assignments_without(
     let observed = run.observed();
     let rack = |id: BrokerId| {
         let name = format!("broker-{id}");
-        run.ready.names.racks.iter().find(|(broker, _)| *broker == name).map(|(_, rack)| rack)
+        run.names().racks.iter().find(|(broker, _)| *broker == name).map(|(_, rack)| rack)
     };
     let running = run.world.nodes.brokers().map(|(_, broker)| broker.id());
     let mut loads: SortedMap<BrokerId, usize> = running

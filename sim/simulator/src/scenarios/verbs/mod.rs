@@ -13,6 +13,7 @@ mod application_options;
 pub(in crate::scenarios) mod applications;
 pub(in crate::scenarios) mod author;
 mod capacity;
+mod client_expectations;
 mod client_quotas;
 pub(in crate::scenarios) mod disks;
 pub mod expectation;
@@ -67,6 +68,7 @@ pub use {
 };
 
 pub use acls::AclStep;
+pub use client_expectations::ClientExpectation;
 pub use picture::{PicturePart, Show};
 pub use servers::ServerStep;
 pub use share::{SetGroup, ShareSubscribe};
@@ -482,6 +484,9 @@ verbs! {
     /// Asserts that one or more conditions hold at this point. If one does not, the run fails with the result "not
     /// reached": the scenario did not get to the state that it expects.
     Expect(Many<Condition>) = "expect", Words;
+    /// Waits until all workloads have ended, and up to 60 s for the clients to finish. Then asserts `no-send-failed`,
+    /// `read-once` or `groups-progress`. Takes one or more of these words, or `ok` for all three.
+    ExpectClients(Many<ClientExpectation>) = "expect_clients", Time;
     /// Runs the steps in `do` once, as soon as a condition holds. The scenario continues in the meantime, and the
     /// condition is checked after each simulation event. `after` adds a delay before the steps run.
     When(When) = "when", Trigger;

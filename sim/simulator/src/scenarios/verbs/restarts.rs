@@ -9,7 +9,7 @@ use crate::scenarios::check::mentions::{NodeKinds, role};
 use crate::scenarios::check::settings::SettingsCheck;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::names::Names;
-use crate::scenarios::plan::plan;
+use crate::scenarios::plan::plan_with;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
@@ -107,7 +107,8 @@ impl Runner<'_> {
             return Ok(());
         }
         let (scenario, name) = (self.ready.scenario(), self.world.nodes.name(node));
-        let start = Start { scenario, names: &self.ready.names, era: self.era };
+        let names = self.extended_names.as_ref().unwrap_or(&self.ready.names);
+        let start = Start { scenario, names, era: self.era };
         let deployed =
             self.deployments.apply(start, name, change, path).map_err(|refused| match refused {
                 Refused::Setting(_, era, error) => {
@@ -116,7 +117,7 @@ impl Runner<'_> {
                 }
                 Refused::Other(found) => Stop::Bad(found),
             })?;
-        let spec = self.initial_spec.get_or_insert_with(|| plan(self.ready, self.era).spec);
+        let spec = self.initial_spec.get_or_insert_with(|| plan_with(scenario, names, self.era).spec);
         let index = usize::from(node.0);
         let changed = NodeSpec { era: deployed.era, kind: deployed.kind, ..spec.nodes[index].clone() };
         let initial = std::mem::replace(&mut spec.nodes[index], changed);
@@ -206,7 +207,7 @@ impl RollingRestart {
 
     /// Returns the nodes to restart. A word such as `brokers` means only those that are running.
     fn nodes(&self, run: &Runner<'_>, path: &Path) -> Result<Vec<NodeId>, Stop> {
-        let Some(all) = self.all_of_a_kind(&run.ready.names) else {
+        let Some(all) = self.all_of_a_kind(run.names()) else {
             let each = run.each_node(&self.of).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
             return each.iter().map(|role| Ok(run.process_in(role, &[Status::Up], path)?.0)).collect();
         };

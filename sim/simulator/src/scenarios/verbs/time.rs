@@ -178,6 +178,17 @@ impl JsonSchema for When {
     }
 }
 
+/// Formats a duration for a heading. One that is not a whole number of milliseconds, such as the measured wait of a
+/// Rust test, is easier to read as `8.242516s` than as `8242516us`.
+fn with_fraction(duration: Span) -> String {
+    let Span(Micros(micros)) = duration;
+    match micros {
+        _ if micros < 1_000 || micros.is_multiple_of(1_000) => duration.to_string(),
+        ..1_000_000 => format!("{}.{:03}ms", micros / 1_000, micros % 1_000),
+        _ => format!("{}.{:06}s", micros / 1_000_000, micros % 1_000_000),
+    }
+}
+
 impl Verb<Span> for verb::RunFor {
     fn check(_: &Span, _: &Names, _: &Path) -> Result<(), Found> {
         Ok(())
@@ -191,7 +202,7 @@ impl Verb<Span> for verb::RunFor {
     }
 
     fn act(duration: &Span, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        run.heading(&format!("run for {duration}"));
+        run.heading(&format!("run for {}", with_fraction(*duration)));
         let until = run.wait(duration.0);
         run.wait_until(until, at.step)
     }

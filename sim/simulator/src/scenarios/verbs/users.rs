@@ -20,7 +20,7 @@ impl Runner<'_> {
     /// Returns the error for a user that no client can have at present.
     pub(super) fn unknown_user(&self, user: &str) -> Option<Problem> {
         let accounts = self.world.accounts().cloned().unwrap_or_default();
-        let of_steps = self.ready.names.later_users.iter().map(String::as_str);
+        let of_steps = self.names().later_users.iter().map(String::as_str);
         let known = || {
             accounts
                 .users

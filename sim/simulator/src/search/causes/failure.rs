@@ -213,9 +213,13 @@ pub fn names_of(result: &RunResult) -> Vec<&'static str> {
 
 /// Returns the error for a run without a failure, with a hint how to get one.
 fn does_not_fail(result: &RunResult) -> Problem {
-    let help = if let Some(unmet) = &result.unmet {
-        format!("the run stopped before the end of the scenario: {}", unmet.what)
-    } else if let Some(stall) = result.experience().stalls_in_words().first() {
+    if let Some(unmet) = &result.unmet {
+        let problem =
+            Problem::new("this run violates no property and loses no record, and only those can be analysed");
+        let help = format!("the run stopped before the end of the scenario: {}", unmet.what);
+        return problem.help(help).help("`trial run` and `trial view` show what happened until then");
+    }
+    let help = if let Some(stall) = result.experience().stalls_in_words().first() {
         format!(
             "{stall}. To treat a group without progress as a failure, add `\"also_check\": \
              [\"consumer-progress\"]` to the file"

@@ -1,0 +1,130 @@
+//! The step `expect_clients`, which asserts that the cluster was available to its clients.
+
+use super::{Verb, verb};
+use crate::observers::trace::entry::Voice;
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::Problem;
+use crate::scenarios::run::client_outcome::Assessment;
+use crate::scenarios::run::{At, Runner, Stop, Unmet};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::step::PATIENCE;
+use crate::scenarios::syntax::strict::words;
+use crate::scenarios::words::{Many, Span};
+use kafka::time::Micros;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The wait before the first assessment, in which the clients handle the commands of the preceding steps. Each further
+/// wait is twice as long, because an assessment examines every record of the run.
+const FIRST_WAIT: Micros = Micros::from_millis(100);
+
+/// What the clients of a run must have experienced.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", remote = "Self")]
+pub enum ClientExpectation {
+    /// Each of the other three for which the run has clients.
+    Ok,
+    /// Every `send()` call has succeeded, and every transaction has ended without an exception.
+    NoSendFailed,
+    /// No written record is lost or duplicated. Each group, and each consumer without a group, has processed every
+    /// record of its partitions exactly once.
+    ReadOnce,
+    /// Each consumer group has committed past all records of its topics.
+    GroupsProgress,
+}
+
+words!(ClientExpectation);
+
+impl ClientExpectation {
+    const PARTS: [ClientExpectation; 3] =
+        [ClientExpectation::NoSendFailed, ClientExpectation::ReadOnce, ClientExpectation::GroupsProgress];
+
+    fn name(self) -> &'static str {
+        match self {
+            ClientExpectation::Ok => "ok",
+            ClientExpectation::NoSendFailed => "no-send-failed",
+            ClientExpectation::ReadOnce => "read-once",
+            ClientExpectation::GroupsProgress => "groups-progress",
+        }
+    }
+}
+
+impl Verb<Many<ClientExpectation>> for verb::ExpectClients {
+    fn check(_: &Many<ClientExpectation>, names: &Names, path: &Path) -> Result<(), Found> {
+        if names.has_real_clients {
+            let problem = Problem::new("`expect_clients` cannot see the results of real clients");
+            return Err((path.clone(), problem.help("use `--expect`, or the condition `caught_up`")));
+        }
+        Ok(())
+    }
+
+    fn act(Many(expected): &Many<ClientExpectation>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let names: Vec<&str> = expected.iter().map(|expectation| expectation.name()).collect();
+        run.heading(&format!("expect of the clients: {}", names.join(", ")));
+        let mut parts = ClientExpectation::PARTS.to_vec();
+        parts.retain(|part| expected.contains(part) || expected.contains(&ClientExpectation::Ok));
+        let assessments = assess_when_settled(&parts, run, at.step)?;
+        let has_judged_any = assessments.iter().any(|assessment| assessment.evidence.is_some());
+        let mut failed = Vec::new();
+        let mut instead = Vec::new();
+        for (part, assessment) in parts.iter().zip(assessments) {
+            let name = part.name();
+            let Assessment { damage, pending, evidence, not_judged } = assessment;
+            // `ok` accepts what it cannot judge, such as `groups-progress` in a run without groups.
+            let must_be_judged = expected.contains(part) || !has_judged_any;
+            let is_judged = evidence.is_some() && not_judged.is_empty();
+            let not_judged = not_judged.iter().map(|reason| format!("not judged: {reason}"));
+            let mut lines = [damage, pending].concat();
+            if lines.is_empty() && (is_judged || !must_be_judged) {
+                let lines: Vec<String> = evidence.into_iter().chain(not_judged).collect();
+                run.world.recorder.say(Voice::Says, &format!("{name}: {}", lines.join("; ")));
+                continue;
+            }
+            if lines.is_empty() {
+                lines.extend(not_judged);
+            }
+            failed.push(name);
+            instead.extend(lines.iter().map(|line| format!("{name}: {line}")));
+        }
+        if failed.is_empty() {
+            return Ok(());
+        }
+        let what = format!("expectation of the clients not met: {}", failed.join(", "));
+        Err(Stop::Unmet(Unmet { what, instead, place: run.place(at.step) }))
+    }
+}
+
+/// Waits until the workloads have ended, and then up to [`PATIENCE`] until the clients have nothing left to do. Returns
+/// the assessment of each part.
+fn assess_when_settled(
+    parts: &[ClientExpectation],
+    run: &mut Runner<'_>,
+    path: &Path,
+) -> Result<Vec<Assessment>, Stop> {
+    while let Some(due) = run.traffic.next() {
+        run.advance(due, path, &|_| false)?;
+    }
+    let deadline = run.world.now() + PATIENCE;
+    let mut wait = FIRST_WAIT;
+    loop {
+        run.advance(deadline.min(run.world.now() + wait), path, &|_| false)?;
+        let outcome = run.client_outcome();
+        let mut assessments = Vec::new();
+        for part in parts {
+            assessments.push(match part {
+                ClientExpectation::NoSendFailed => outcome.of_sends(),
+                ClientExpectation::ReadOnce => outcome.of_reads(),
+                ClientExpectation::GroupsProgress => outcome.of_groups(),
+                ClientExpectation::Ok => unreachable!("`ok` is replaced by its parts"),
+            });
+        }
+        let is_settled = !outcome.has_open_sends() && assessments.iter().all(|part| part.pending.is_empty());
+        if is_settled || run.world.now() == deadline {
+            for pending in assessments.iter_mut().flat_map(|part| &mut part.pending) {
+                *pending = format!("after {} of waiting, {pending}", Span(PATIENCE));
+            }
+            return Ok(assessments);
+        }
+        wait = Micros(2 * wait.0);
+    }
+}

@@ -1,0 +1,335 @@
+//! The cluster as a Rust test has it: it executes steps, waits, forks, and ends the test at the first failure.
+//!
+//! A failure is a panic at the test's line, as that of an assertion is. [`Cluster::run_test`] catches both.
+
+use super::expected::{self, Expected};
+use super::report;
+use super::state::{State, valid, with_help};
+use crate::scenarios::text::step_list::{parse_condition, parse_steps};
+use kafka::time::Micros;
+use rand_chacha::ChaCha8Rng;
+use rand_core::{RngCore, SeedableRng};
+use simulator::base::facts::EventId;
+use simulator::observers::trace::layout::harmless_page;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::Unmet;
+use simulator::scenarios::run::driven::{DrivenRun, Ended, StepError};
+use simulator::scenarios::step::{PATIENCE, Step};
+use simulator::scenarios::words::{LONGEST_SPAN, Span};
+use simulator::search::causes::failure::Failure;
+use std::any::Any;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::fmt::{self, Display};
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+use std::time::Duration;
+
+/// The stream of the test's random numbers. The simulation and the plans of `trial explore` use the same seed with
+/// other streams.
+const RANDOM_STREAM: u64 = 0x72 << 56;
+
+/// The most steps without effect that a message lists.
+const MOST_WITHOUT_EFFECT: usize = 5;
+
+/// A running cluster with its clients, which a test drives. [`crate::cluster()`] has an example.
+///
+/// Each method that changes something is a step of a scenario file. Virtual time passes only in those that wait:
+/// `run_for`, `run_until`, `read_all`, `wait_for_call`, the expectations of the clients, and some steps in JSON.
+///
+/// A method panics at its caller's line if its step is invalid or impossible, if its wait times out, or if a property
+/// is violated meanwhile. When the test returns, the run must have lost no record, and each step must have had an
+/// effect.
+pub struct Cluster<'a> {
+    pub(super) run: DrivenRun<'a>,
+    pub(super) expected: Expected,
+    /// The line of the test that has given each step of the run.
+    pub(super) callers: Vec<&'static Location<'static>>,
+    /// The first violation that the test does not expect.
+    pub(super) violated_in: Option<EventId>,
+    /// The number of violations that have been compared with `expected`.
+    violations_seen: usize,
+    /// The steps that have had an effect in a fork, and so need none in this run.
+    effective_in_forks: BTreeSet<usize>,
+    /// It is in a cell, so that a random number can be the argument of a step.
+    random: RefCell<ChaCha8Rng>,
+}
+
+/// How the test of one seed has ended.
+pub(super) enum Ending {
+    Passed { warnings: Vec<String> },
+    Failed(TestFailure),
+}
+
+/// The way in which the test of one seed has failed.
+pub(super) enum TestFailure {
+    /// An assertion or a step has panicked with this payload.
+    Panicked(Box<dyn Any + Send>),
+    /// The test has returned, but its run is not as expected. The text says why.
+    Differs(String),
+}
+
+impl<'a> Cluster<'a> {
+    pub(super) fn new(run: DrivenRun<'a>) -> Cluster<'a> {
+        let mut random = ChaCha8Rng::seed_from_u64(run.seed());
+        random.set_stream(RANDOM_STREAM);
+        Cluster {
+            run,
+            expected: Expected::default(),
+            callers: Vec::new(),
+            violated_in: None,
+            violations_seen: 0,
+            effective_in_forks: BTreeSet::new(),
+            random: RefCell::new(random),
+        }
+    }
+
+    /// Calls the test, and then judges the end of its run.
+    pub(super) fn run_test(&mut self, test: &mut dyn FnMut(&mut Cluster<'_>)) -> Ending {
+        if let Err(payload) = catch_unwind(AssertUnwindSafe(|| test(self))) {
+            return Ending::Failed(TestFailure::Panicked(payload));
+        }
+        match self.judge(&self.run.ended(), 0) {
+            Ok(mut warnings) => {
+                let unused = self.run.unused_settings().iter();
+                warnings.extend(
+                    unused.map(|setting| format!("the setting {setting} has no effect in the simulation")),
+                );
+                Ending::Passed { warnings }
+            }
+            Err(text) => Ending::Failed(TestFailure::Differs(text)),
+        }
+    }
+
+    /// Returns why the end of the run is not as expected, or else its warnings. Only the steps from the index
+    /// `first_step` on must have had an effect.
+    fn judge(&mut self, ended: &Ended, first_step: usize) -> Result<Vec<String>, String> {
+        let differences = self.expected.differences(&ended.result);
+        self.violated_in =
+            self.expected.first_unexpected(&ended.result.violations).map(|violation| violation.event);
+        let without_effect = self.without_effect(ended, first_step);
+        if !differences.is_empty() {
+            return Err([differences, without_effect].concat().join("\n"));
+        }
+        // As in a file, the expected failure shows that the test has tested something.
+        if without_effect.is_empty() || self.expected.has_failure() {
+            return Ok(without_effect.iter().map(|step| format!("warning: {step}")).collect());
+        }
+        Err(without_effect.join("\n")
+            + "\nto accept steps without effect, add `.allow_no_effect()` to the builder")
+    }
+
+    /// Describes the steps from the index `first_step` on that have had no effect, once for each line and reason.
+    pub(super) fn without_effect(&self, ended: &Ended, first_step: usize) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (index, unmet) in &ended.without_effect {
+            let line = format!("{}: {}", self.callers[*index], describe(unmet));
+            let counts = *index >= first_step && !self.effective_in_forks.contains(index);
+            if counts && lines.len() < MOST_WITHOUT_EFFECT && !lines.contains(&line) {
+                lines.push(line);
+            }
+        }
+        lines
+    }
+
+    /// Performs an operation on the run for the test's line that has called, and panics there if it fails.
+    #[track_caller]
+    pub(super) fn perform<T>(
+        &mut self,
+        operation: impl FnOnce(&mut DrivenRun<'a>) -> Result<T, StepError>,
+    ) -> T {
+        // The operation's first step is noted beforehand, because the condition of a wait may panic.
+        self.callers.push(Location::caller());
+        let result = operation(&mut self.run);
+        self.callers.resize(self.run.steps().len(), Location::caller());
+        let violations = self.run.view().world.checks.violations();
+        if let Some(violation) = self.expected.first_unexpected(&violations[self.violations_seen..]) {
+            self.violated_in = Some(violation.event);
+            fail(&expected::describe(violation));
+        }
+        self.violations_seen = violations.len();
+        match result {
+            Ok(value) => value,
+            Err(StepError::Invalid(problem)) => fail(&with_help(&problem)),
+            Err(StepError::Unmet(unmet)) => fail(&describe(&unmet)),
+        }
+    }
+
+    #[track_caller]
+    pub(super) fn execute(&mut self, step: Step) {
+        self.perform(|run| run.execute(step));
+    }
+
+    /// Returns the present state of the cluster and of its clients.
+    pub fn now(&self) -> State<'_> {
+        State(self.run.view())
+    }
+
+    /// Advances virtual time. The duration is rounded down to microseconds.
+    #[track_caller]
+    pub fn run_for(&mut self, duration: Duration) {
+        let span = span_of(duration);
+        if span.0 > Micros::ZERO {
+            self.execute(Step::RunFor(span));
+        }
+    }
+
+    /// Advances virtual time until `condition` returns true, for at most 60 s. The condition is called at once, and
+    /// then after each microsecond in which something has happened.
+    #[track_caller]
+    pub fn run_until(&mut self, condition: impl FnMut(State<'_>) -> bool) {
+        self.run_until_within(Duration::from_micros(PATIENCE.0), condition);
+    }
+
+    /// Like [`Cluster::run_until`], with another timeout.
+    #[track_caller]
+    pub fn run_until_within(&mut self, timeout: Duration, mut condition: impl FnMut(State<'_>) -> bool) {
+        let timeout = span_of(timeout);
+        if !self.perform(|run| run.wait(timeout.0, &mut |view| condition(State(view)))) {
+            fail(&format!("the condition was not met within {timeout} of virtual time"));
+        }
+    }
+
+    /// Executes any step of a scenario file, or a list of steps, given as JSON: for example `{"fence": "broker-1"}`,
+    /// `{"run_until": {"quiet": "5s"}}` or `{"expect": {"caught_up": "billing"}}`. `trial help verbs` lists them.
+    ///
+    /// Unlike in a file, a step can name only the records, topics and clients that exist by then. `add_broker`, and the
+    /// first condition `quiet` or `metric` of a test, execute the run so far once more.
+    #[track_caller]
+    pub fn step(&mut self, json: impl Display) {
+        for step in valid(parse_steps(&json.to_string())) {
+            self.execute(step);
+        }
+    }
+
+    /// Returns whether a condition of a scenario file, given as JSON, holds now: for example `{"fenced": "broker-1"}`.
+    #[track_caller]
+    pub fn holds(&mut self, json: impl Display) -> bool {
+        let condition = valid(parse_condition(&json.to_string()));
+        self.perform(|run| run.holds(&condition))
+    }
+
+    /// Calls `future` with a copy of the cluster, and returns its result. The cluster itself stays as it is, so several
+    /// calls try several futures of one moment. Each gets the same random numbers, and the expectations so far.
+    ///
+    /// The copy is judged when `future` returns, as the cluster is when the test returns. That examines every record
+    /// of the run, so it costs more than a step.
+    #[track_caller]
+    pub fn fork<T>(&mut self, future: impl FnOnce(&mut Cluster<'a>) -> T) -> T {
+        let shared_steps = self.run.steps().len();
+        let mut copy = Cluster {
+            run: self.run.fork(),
+            expected: self.expected.clone(),
+            callers: self.callers.clone(),
+            effective_in_forks: BTreeSet::new(),
+            random: self.random.clone(),
+            ..*self
+        };
+        // If the copy fails, it replaces the cluster, because the report is about the cluster's run.
+        let value = match catch_unwind(AssertUnwindSafe(|| future(&mut copy))) {
+            Ok(value) => value,
+            Err(payload) => {
+                *self = copy;
+                resume_unwind(payload)
+            }
+        };
+        let ended = copy.run.ended();
+        if let Err(text) = copy.judge(&ended, shared_steps) {
+            *self = copy;
+            fail(&format!("at the end of this fork, {text}"));
+        }
+        let without_effect: BTreeSet<usize> = ended.without_effect.iter().map(|(index, _)| *index).collect();
+        let has_had_effect =
+            |index: &usize| !without_effect.contains(index) || copy.effective_in_forks.contains(index);
+        self.effective_in_forks.extend((0..shared_steps).filter(has_had_effect));
+        value
+    }
+
+    /// Expects that each of these properties is violated by the end of the run. Call this before the violation, because
+    /// any other violation fails the test at once.
+    #[track_caller]
+    pub fn expect_violations(&mut self, properties: &[&str]) {
+        for property in properties {
+            match valid(Failure::named(property)) {
+                Failure::Violates(name) => self.expected.violations.insert(name),
+                Failure::Loses(_) => fail(&format!("`{property}` is not a property; call `expect_loss`")),
+            };
+        }
+    }
+
+    /// Expects that each of these acknowledged records is lost by the end of the run. Generated records are counted
+    /// instead, as in `19 batches`, and `batches` matches any number.
+    pub fn expect_loss(&mut self, records: &[impl AsRef<str>]) {
+        self.expected.losses.extend(records.iter().map(|record| record.as_ref().to_owned()));
+    }
+
+    /// Allows, but does not require, the losses that Kafka permits: with `acks=0`, with `acks=1`, by an unclean
+    /// election, or by a power failure of at least `min.insync.replicas` machines.
+    pub fn allow_permitted_loss(&mut self) {
+        self.expected.allows_permitted_loss = true;
+    }
+
+    /// Returns the seed of this run.
+    pub fn seed(&self) -> u64 {
+        self.run.seed()
+    }
+
+    /// Returns a random number in `range`. The seed decides the sequence of these numbers, on every machine.
+    #[track_caller]
+    pub fn random(&self, range: Range<u64>) -> u64 {
+        assert!(!range.is_empty(), "the range {range:?} is empty");
+        let bits = u128::from(self.random.borrow_mut().next_u64());
+        let scaled = (bits * u128::from(range.end - range.start)) >> u64::BITS;
+        range.start + scaled as u64
+    }
+
+    /// Returns a random one of `choices`.
+    #[track_caller]
+    pub fn pick<T: Clone>(&self, choices: &[T]) -> T {
+        assert!(!choices.is_empty(), "there is nothing to pick from");
+        choices[self.random(0..choices.len() as u64) as usize].clone()
+    }
+
+    /// Returns the story that `trial run` prints for the steps so far, with the summary that the run has if it ends
+    /// now. It has no paths and no hash, and so suits `insta::assert_snapshot!`.
+    ///
+    /// The steps are executed once more for this, because a run does not record its events.
+    #[track_caller]
+    pub fn story(&self) -> String {
+        valid(report::story(self.run.scenario()))
+    }
+}
+
+impl fmt::Debug for Cluster<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster")
+            .field("seed", &self.seed())
+            .field("now", &self.now())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Ends the test with a panic at its line.
+#[track_caller]
+pub(super) fn fail(message: &str) -> ! {
+    panic!("{}", harmless_page(message, false))
+}
+
+/// Describes an unmet condition without its position, which is one in a file.
+fn describe(unmet: &Unmet) -> String {
+    let mut text = unmet.what.clone();
+    for line in &unmet.instead {
+        text += &format!("\n  actual: {line}");
+    }
+    text
+}
+
+#[track_caller]
+pub(super) fn span_of(duration: Duration) -> Span {
+    let micros =
+        u64::try_from(duration.as_micros()).map(Micros).ok().filter(|micros| *micros <= LONGEST_SPAN);
+    let too_long = || {
+        Problem::new(format!("{duration:?} is too long; a duration can be at most {}", Span(LONGEST_SPAN)))
+    };
+    Span(valid(micros.ok_or_else(too_long)))
+}

@@ -1,0 +1,176 @@
+//! Saves the run of a Rust test that has failed as a scenario file, and describes it.
+//!
+//! The run has recorded nothing, so its events come from running that scenario. This also shows that the file repeats
+//! the run.
+
+use super::driver::{Cluster, TestFailure};
+use super::setup::TITLE;
+use crate::library::aftermath::{Aftermath, Finding, Saved, last_events};
+use crate::scenarios::output::report;
+use simulator::compat::convert::Convert;
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::layout::{PAGE, harmless, harmless_page, wrapped};
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{Budget, RunResult, run_within, seed_of};
+use simulator::scenarios::step::{Sentence, Step};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::causes::case::Case;
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+
+/// The entry of [`Finding::fails_by`] for a run that has failed without an unexpected violation or loss.
+const ASSERTION: &str = "assertion";
+
+/// The most lines of the failure's message that the saved scenario quotes.
+const MOST_QUOTED: usize = 10;
+
+/// A failed run of a Rust test.
+pub struct Report {
+    /// The failure, whose text is its message followed by `details`.
+    pub finding: Finding,
+    /// The seed, the last events, the saved files, and the command that repeats the run.
+    pub details: String,
+    /// The payload of the panic that has ended the test, if one has.
+    pub panic: Option<Box<dyn Any + Send>>,
+}
+
+/// Returns the story of a scenario that has one release.
+pub fn story(scenario: Scenario) -> Result<String, Problem> {
+    let ready = ValidScenario::of(scenario, TITLE)?;
+    let result = run_within(&ready, &ready.eras[0], seed_of(&ready, None), true, Budget::default())?;
+    Ok(report::story(&ready, &result, Zoom::Story, false))
+}
+
+impl Report {
+    pub fn new(cluster: &Cluster<'_>, failure: TestFailure, aftermath: &Aftermath) -> Report {
+        let (message, panic) = match failure {
+            TestFailure::Panicked(payload) => (message_of(payload.as_ref()), Some(payload)),
+            TestFailure::Differs(text) => (harmless_page(&text, false).into_owned(), None),
+        };
+        let seed = cluster.seed();
+        let hash = cluster.run.view().world.hash();
+        let era = cluster.run.era();
+        let test = test_name();
+        let mut scenario = cluster.run.scenario();
+        scenario.steps.push(Step::Say(Sentence::Always("The test fails here.".to_owned())));
+        let mut details = format!("the test fails with seed {seed} in Kafka {era} (hash {hash:016x})");
+        if let Some(caller) = cluster.callers.last() {
+            details += &format!("; its last step is at {caller}");
+        }
+        details.push('\n');
+
+        let mut failures = Vec::new();
+        let mut commands = "`trial run`";
+        // A panic in the simulator would happen again in each of these runs.
+        match catch_unwind(AssertUnwindSafe(|| describe_run(cluster, &scenario, panic.is_some()))) {
+            Ok((text, result)) => {
+                details += &text;
+                if let Some(result) = result {
+                    failures = cluster.expected.unexpected_failures(&result);
+                    scenario.verdicts.0[0].1 = result.verdict;
+                    commands = match failures.is_empty() {
+                        true => "`trial run` or `trial view`",
+                        false => "`trial run`, `trial view`, `trial why` or `trial shrink`",
+                    };
+                }
+            }
+            Err(_) => details += "this is a bug in Trial; please report it with the saved scenario\n",
+        }
+        add_title(&mut scenario, test.as_deref(), &message);
+
+        let name = format!("{}-{}-{seed}", file_stem(test.as_deref(), aftermath), era.release);
+        let to_shrink =
+            failures.first().map(|failure| (Case::of(&scenario, era, seed), Some(failure.clone())));
+        let Saved { files, notes, shrunk } = aftermath.save(&name, &scenario, to_shrink);
+        details.push('\n');
+        for line in notes.iter().flat_map(|note| wrapped(note, PAGE)) {
+            details += &format!("{line}\n");
+        }
+        if !files.is_empty() {
+            details += &format!("open it with {commands}\n");
+        }
+        let filter = test.map_or(String::new(), |test| format!(" {test} -- --exact"));
+        details += &format!("to repeat this seed: TRIAL_SEED={seed} cargo test{filter}\n");
+
+        let mut fails_by: Vec<String> = failures.iter().map(|failure| failure.name().to_owned()).collect();
+        if fails_by.is_empty() {
+            fails_by.push(ASSERTION.to_owned());
+        }
+        let line = files.first().map_or(String::new(), |file| format!("trial run {}", file.display()));
+        let (scenario, shrunk) = Convert::from_working((scenario, shrunk));
+        let text = format!("{message}\n\n{details}");
+        Report {
+            finding: Finding { fails_by, seed, hash, line, scenario, shrunk, files, text },
+            details,
+            panic,
+        }
+    }
+}
+
+/// Runs the scenario of a failed test. Returns its last events and its verdict as text, and its result unless a step
+/// was impossible. `has_stopped_early` says that the steps without effect have not been reported yet.
+fn describe_run(
+    cluster: &Cluster<'_>,
+    scenario: &Scenario,
+    has_stopped_early: bool,
+) -> (String, Option<RunResult>) {
+    let ready =
+        ValidScenario::of(scenario.clone(), TITLE).expect("the steps of a test form a valid scenario");
+    let era = &ready.eras[0];
+    let mut text =
+        format!("\nthe last events:\n{}\n", last_events(&ready, era, cluster.seed(), cluster.violated_in));
+    let Ok(result) = run_within(&ready, era, cluster.seed(), false, Budget::default()) else {
+        return (text + "the saved scenario stops at the impossible step too\n", None);
+    };
+    let mut lines = report::damage_lines(&result, &result.experience());
+    lines.push(format!("verdict of the run up to here: {}", report::judged(&result)));
+    if has_stopped_early {
+        lines.extend(
+            cluster.without_effect(&cluster.run.ended(), 0).iter().map(|step| format!("until then, {step}")),
+        );
+    }
+    if result.hash != cluster.run.view().world.hash() {
+        lines
+            .push("this is a bug in Trial: the saved scenario has another hash; please report it".to_owned());
+    }
+    for line in lines {
+        text += &format!("{}\n", harmless_page(&line, false));
+    }
+    (text, Some(result))
+}
+
+/// Returns the message of a panic.
+fn message_of(payload: &(dyn Any + Send)) -> String {
+    let text = payload.downcast_ref::<String>().map(String::as_str);
+    text.or(payload.downcast_ref::<&str>().copied()).unwrap_or("the test has panicked").to_owned()
+}
+
+/// Returns the name of the test that this thread runs. Rust's test harness names each thread after its test.
+fn test_name() -> Option<String> {
+    let is_path = |name: &&str| name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | ':'));
+    std::thread::current().name().filter(|name| *name != "main").filter(is_path).map(str::to_owned)
+}
+
+/// Returns the name of the test, or else of its source file, as the beginning of a file name.
+fn file_stem(test: Option<&str>, aftermath: &Aftermath) -> String {
+    match test {
+        Some(test) => test.replace("::", "-"),
+        None => {
+            Path::new(aftermath.caller.file()).file_stem().unwrap_or_default().to_string_lossy().into_owned()
+        }
+    }
+}
+
+/// Adds the name of the test and the message of its failure to the scenario of its run.
+fn add_title(scenario: &mut Scenario, test: Option<&str>, message: &str) {
+    if let Some(test) = test {
+        scenario.title = format!("The steps of the Rust test {test}");
+    }
+    scenario.about =
+        vec!["The test failed after these steps. Its own assertions are not in this file:".to_owned()];
+    for line in message.lines().flat_map(|line| wrapped(line, PAGE)).take(MOST_QUOTED) {
+        scenario.about.push(harmless(&line).into_owned());
+    }
+}

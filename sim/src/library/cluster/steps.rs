@@ -1,0 +1,309 @@
+//! The typed steps of a Rust test. Each builds the step of a scenario file that has the same effect.
+
+use super::driver::{Cluster, fail, span_of};
+use super::names::{Node, Record};
+use super::state::valid;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::step::{
+    ClientExpectation, Consume, Cut, Link, Messages, PowerOff, Produce, RecordValue, SendOffsets, StartWord,
+    Step, Subscribe, SurvivesWord, Workload,
+};
+use simulator::scenarios::words::{Destination, Many, Partition, Role};
+use std::fmt::Display;
+use std::time::Duration;
+
+/// The longest wait for a transactional call. It is above the default of `max.block.ms`, after which a call throws.
+const LONGEST_CALL: Duration = Duration::from_secs(120);
+
+#[track_caller]
+fn role(node: impl Display) -> Role {
+    valid(Role::parse(&node.to_string()).map_err(Problem::new))
+}
+
+#[track_caller]
+fn destination(to: &str) -> Destination {
+    valid(Destination::parse(to).map_err(Problem::new))
+}
+
+fn one<T>(value: T) -> Many<T> {
+    Many(vec![value])
+}
+
+/// Producers and consumers. These methods only make the client's call, whose result arrives while the test waits.
+impl Cluster<'_> {
+    /// Sends a record with the first producer. `to` is a partition such as `orders-0`, or a topic in which the producer
+    /// chooses the partition. The value names the record, so it must be unique and have at most 24 characters.
+    #[track_caller]
+    pub fn produce(&mut self, to: &str, value: impl AsRef<str>) -> Record {
+        self.send(None, to, None, value.as_ref())
+    }
+
+    /// Like [`Cluster::produce`], with the given producer.
+    #[track_caller]
+    pub fn produce_by(&mut self, producer: &str, to: &str, value: impl AsRef<str>) -> Record {
+        self.send(Some(producer), to, None, value.as_ref())
+    }
+
+    /// Like [`Cluster::produce`], for a record with a key.
+    #[track_caller]
+    pub fn produce_with_key(&mut self, to: &str, key: &str, value: impl AsRef<str>) -> Record {
+        self.send(None, to, Some(key), value.as_ref())
+    }
+
+    #[track_caller]
+    fn send(&mut self, producer: Option<&str>, to: &str, key: Option<&str>, value: &str) -> Record {
+        self.execute(Step::Produce(Produce {
+            to: destination(to),
+            value: Some(RecordValue::Text(value.to_owned())),
+            values: None,
+            count: None,
+            size: None,
+            acks: None,
+            by: producer.map(str::to_owned),
+            key: key.map(str::to_owned),
+            every: None,
+        }));
+        Record::new(value)
+    }
+
+    /// Makes the first producer send `count` generated records of 100 bytes during the following steps, one in each
+    /// interval `every`.
+    #[track_caller]
+    pub fn workload(&mut self, to: &str, count: u64, every: Duration) {
+        self.execute(Step::Workload(Workload {
+            by: None,
+            to: one(destination(to)),
+            every: span_of(every),
+            records: None,
+            size: None,
+            count: Some(count),
+            during: None,
+        }));
+    }
+
+    /// Assigns a partition to a consumer, which reads it from the beginning. It replaces an earlier assignment.
+    #[track_caller]
+    pub fn consume(&mut self, consumer: &str, partition: &str) {
+        let from = one(Partition(valid(self.run.view().partition(partition))));
+        let start = Some(StartWord(kafka::command::StartAt::Earliest));
+        self.execute(Step::Consume(Consume { by: Some(consumer.to_owned()), from, start }));
+    }
+
+    /// Reads a partition from its beginning to the end of the leader's log, and returns the values. It waits up to a
+    /// second for unanswered sends, then for a leader, and at most 60 s in all. A generated record appears as `#` and
+    /// its offset.
+    ///
+    /// The consumer is called `reader`, and keeps reading the partition afterwards. It uses `read_committed`, so it
+    /// leaves out aborted records, and stops before a transaction that its application has not ended.
+    #[track_caller]
+    pub fn read_all(&mut self, partition: &str) -> Vec<String> {
+        let partition = valid(self.run.view().partition(partition));
+        self.perform(|run| run.read_all(partition))
+    }
+
+    /// Makes a consumer with a `group.id` subscribe to a topic, and join its group.
+    #[track_caller]
+    pub fn subscribe(&mut self, consumer: &str, topic: &str) {
+        let to = Some(one(topic.to_owned()));
+        self.execute(Step::Subscribe(Subscribe { by: one(consumer.to_owned()), to, pattern: None }));
+    }
+
+    /// Closes a client cleanly. A consumer leaves its group, and a producer sends its buffered records first.
+    #[track_caller]
+    pub fn close(&mut self, client: &str) {
+        self.execute(Step::Close(one(client.to_owned())));
+    }
+
+    /// Calls `initTransactions` on a producer with a `transactional.id`. [`Cluster::wait_for_call`] waits for the
+    /// result of this call and of the other transactional calls.
+    #[track_caller]
+    pub fn init_transactions(&mut self, producer: &str) {
+        self.execute(Step::Init(one(producer.to_owned())));
+    }
+
+    /// Calls `beginTransaction`.
+    #[track_caller]
+    pub fn begin_transaction(&mut self, producer: &str) {
+        self.execute(Step::Begin(one(producer.to_owned())));
+    }
+
+    /// Calls `sendOffsetsToTransaction` with the present positions of a member of a group.
+    #[track_caller]
+    pub fn send_offsets(&mut self, producer: &str, consumer: &str) {
+        let of = Some(consumer.to_owned());
+        self.execute(Step::SendOffsets(SendOffsets {
+            by: producer.to_owned(),
+            of,
+            group: None,
+            offsets: None,
+        }));
+    }
+
+    /// Calls `commitTransaction`.
+    #[track_caller]
+    pub fn commit_transaction(&mut self, producer: &str) {
+        self.execute(Step::Commit(one(producer.to_owned())));
+    }
+
+    /// Calls `abortTransaction`.
+    #[track_caller]
+    pub fn abort_transaction(&mut self, producer: &str) {
+        self.execute(Step::Abort(one(producer.to_owned())));
+    }
+
+    /// Waits up to two minutes until a producer's last transactional call has returned.
+    ///
+    /// # Errors
+    /// Returns the class of the exception that the call has thrown, such as `ProducerFencedException`.
+    #[track_caller]
+    pub fn wait_for_call(&mut self, producer: &str) -> Result<(), String> {
+        // The first look is outside the wait, so that a wrong name is reported at the test's line.
+        if self.now().call_result(producer).is_none() {
+            self.run_until_within(LONGEST_CALL, |now| now.call_result(producer).is_some());
+        }
+        let result = self.now().call_result(producer).expect("the call has returned");
+        self.run.expects_illegal_state |=
+            result.as_ref().is_err_and(|class| class == "IllegalStateException");
+        result
+    }
+}
+
+/// Faults. A node is a [`Node`], a name such as `broker-1`, `consumer-1` or `zookeeper`, or a role such as
+/// `controller`, `leader of orders-0` or `coordinator of billing`.
+impl Cluster<'_> {
+    /// Returns the leader of a partition, as [`super::State::leader`] does, and panics if it has none.
+    #[track_caller]
+    pub fn leader(&self, partition: &str) -> Node {
+        match self.now().leader(partition) {
+            Some(leader) => leader,
+            None => fail(&format!("{partition} has no leader at this moment")),
+        }
+    }
+
+    /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives.
+    #[track_caller]
+    pub fn kill(&mut self, node: impl Display) {
+        self.execute(Step::Kill(role(node)));
+    }
+
+    /// Starts the controlled shutdown of a broker or a controller (SIGTERM).
+    #[track_caller]
+    pub fn shutdown(&mut self, node: impl Display) {
+        self.execute(Step::Shutdown(role(node)));
+    }
+
+    /// Cuts the power of a machine. Its memory and all data that it has not flushed are lost.
+    #[track_caller]
+    pub fn power_off(&mut self, node: impl Display) {
+        self.execute(Step::PowerOff(PowerOff { node: role(node), survives: SurvivesWord::Nothing }));
+    }
+
+    /// Starts a process that is down. A consumer's application subscribes again.
+    #[track_caller]
+    pub fn restart(&mut self, node: impl Display) {
+        self.execute(Step::Restart(role(node)));
+    }
+
+    /// Freezes a process, as SIGSTOP or a long garbage collection does.
+    #[track_caller]
+    pub fn pause(&mut self, node: impl Display) {
+        self.execute(Step::Pause(role(node)));
+    }
+
+    /// Resumes a paused process.
+    #[track_caller]
+    pub fn resume(&mut self, node: impl Display) {
+        self.execute(Step::Resume(role(node)));
+    }
+
+    /// Cuts the network between two nodes, in both directions.
+    #[track_caller]
+    pub fn cut(&mut self, node: impl Display, other: impl Display) {
+        self.execute(Step::Cut(Cut { from: one(role(node)), to: one(role(other)), one_way: false }));
+    }
+
+    /// Ends a cut between two nodes.
+    #[track_caller]
+    pub fn heal(&mut self, node: impl Display, other: impl Display) {
+        self.execute(Step::Heal(Link { from: one(role(node)), to: one(role(other)) }));
+    }
+
+    /// Cuts a node off from all brokers, controllers and clients, and from ZooKeeper.
+    #[track_caller]
+    pub fn isolate(&mut self, node: impl Display) {
+        let Link { from, to } = self.links_of(&node.to_string());
+        self.execute(Step::Cut(Cut { from, to, one_way: false }));
+    }
+
+    /// Ends all cuts between a node and the others.
+    #[track_caller]
+    pub fn reconnect(&mut self, node: impl Display) {
+        self.execute(Step::Heal(self.links_of(&node.to_string())));
+    }
+
+    #[track_caller]
+    fn links_of(&self, node: &str) -> Link {
+        let view = self.run.view();
+        Link { from: one(role(node)), to: Many(view.other_nodes(valid(view.node(node)))) }
+    }
+
+    /// Holds the requests of an API, such as `Fetch`, from one node to another. Later messages on the same connection
+    /// wait too.
+    #[track_caller]
+    pub fn hold_requests(&mut self, api: &str, from: impl Display, to: impl Display) {
+        self.execute(Step::Hold(requests(api, role(from), role(to))));
+    }
+
+    /// Holds the responses to the requests that [`Cluster::hold_requests`] holds with the same arguments. So `from` is
+    /// the node that waits for the response.
+    #[track_caller]
+    pub fn hold_responses(&mut self, api: &str, from: impl Display, to: impl Display) {
+        self.execute(Step::Hold(Messages { response: true, ..requests(api, role(from), role(to)) }));
+    }
+
+    /// Delivers all held messages, and ends every step that holds, delays or drops messages.
+    #[track_caller]
+    pub fn release_all(&mut self) {
+        self.execute(Step::Release("all".to_owned()));
+    }
+}
+
+fn requests(api: &str, from: Role, to: Role) -> Messages {
+    Messages {
+        api: Some(api.to_owned()),
+        from: Some(from),
+        to: Some(to),
+        response: false,
+        count: None,
+        name: None,
+    }
+}
+
+/// Expectations of the clients, which cover the whole run so far. Each first waits until all workloads have ended, and
+/// up to 60 s for the clients to finish. A part that is asserted alone also fails if it cannot judge all.
+impl Cluster<'_> {
+    /// Asserts each of the next three expectations for which the run has clients.
+    #[track_caller]
+    pub fn expect_clients_ok(&mut self) {
+        self.execute(Step::ExpectClients(one(ClientExpectation::Ok)));
+    }
+
+    /// Asserts that every `send()` call has succeeded, and that every transaction has ended without an exception.
+    #[track_caller]
+    pub fn expect_no_send_failed(&mut self) {
+        self.execute(Step::ExpectClients(one(ClientExpectation::NoSendFailed)));
+    }
+
+    /// Asserts that no written record is lost or duplicated, and that each group, and each consumer without a group,
+    /// has processed every record of its partitions exactly once.
+    #[track_caller]
+    pub fn expect_read_once(&mut self) {
+        self.execute(Step::ExpectClients(one(ClientExpectation::ReadOnce)));
+    }
+
+    /// Asserts that each consumer group has committed past all records of its topics.
+    #[track_caller]
+    pub fn expect_groups_progress(&mut self) {
+        self.execute(Step::ExpectClients(one(ClientExpectation::GroupsProgress)));
+    }
+}
